@@ -3,7 +3,7 @@
 use raftsman_metadata::Authorizer;
 use raftsman_types::Caller;
 
-/// The change is a field, so that the log quotes what clients chose.
+/// Writes an audit line. The change is a log field, so that text supplied by clients is quoted.
 pub(crate) fn write(authorizer: &Authorizer, caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
     if authorizer.audits(caller) {
         let change = change();

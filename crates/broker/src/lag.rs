@@ -17,19 +17,19 @@ pub struct GroupLag {
     pub partition: i32,
     /// The offset that the group has committed: the next one that it reads.
     pub committed: Offset,
-    /// `None` if the partition's leader did not answer.
+    /// `None` if the partition's leader did not respond.
     pub unread: Option<ConsumerLag>,
 }
 
-/// The lag of every group that this broker coordinates. Each group has one coordinator, so the
-/// answers of all brokers together have each group once.
+/// The lag of every group that this broker coordinates. Each group has one coordinator, so no group is reported by two
+/// brokers.
 pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     let image = state.metadata.load();
     let mut lags = Vec::new();
     let mut positions = Vec::new();
     for committed in state.coordinator.committed_offsets() {
         let Some(topic) = image.topic_by_name(&committed.topic) else { continue };
-        // The offset may be one of an earlier topic with the same name.
+        // The offset may belong to a deleted topic with the same name.
         let is_other = committed.topic_id != TopicId::ZERO && committed.topic_id != topic.id;
         if is_other || topic.partition(committed.partition).is_none() {
             continue;
@@ -51,8 +51,8 @@ pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     lags
 }
 
-/// The time for timestamp lookups is limited. So each topic of each group gets one lookup before any
-/// gets a second, and the partitions that come too late are different ones in each request.
+/// Orders the timestamp lookups, whose total time is limited. Each topic of each group gets one lookup before any gets
+/// a second. The order is shuffled, so that each request skips different partitions.
 fn lookup_order(lags: &[GroupLag]) -> Vec<usize> {
     let mut order = Vec::from_iter((0..lags.len()).map(|index| (0, index)));
     order.shuffle(&mut rand::rng());

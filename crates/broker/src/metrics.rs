@@ -4,18 +4,18 @@ use std::time::Duration;
 use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{Counter, ErrorCode, Histogram};
 
-/// The requests that a node has answered, by API.
+/// Latencies and errors of completed requests, by API.
 #[derive(Debug)]
 pub struct RequestMetrics {
-    /// In the order of the APIs' numbers.
+    /// Indexed by `ApiKey as usize`.
     apis: Box<[ApiMetrics]>,
 }
 
 #[derive(Debug, Default)]
 struct ApiMetrics {
-    /// From the start of each request to its answer, including what it waited for.
+    /// The time from the start of each request to its response, including waits.
     times: Histogram,
-    /// In the order of [`ErrorCode::ALL`]. Allocated with the API's first error.
+    /// One counter for each entry of [`ErrorCode::ALL`]. Allocated at the API's first error.
     errors: OnceLock<Box<[Counter]>>,
 }
 
@@ -26,7 +26,7 @@ impl Default for RequestMetrics {
 }
 
 impl RequestMetrics {
-    /// Counts a request that took this long, and the errors in its response, if it has one.
+    /// Records a request's latency, and the errors in its response, if any.
     pub fn responded(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) {
         let Some(api) = self.apis.get(key as usize) else { return };
         api.times.record(took);
@@ -45,7 +45,7 @@ impl RequestMetrics {
         all.filter(|(_, times)| times.counts().iter().any(|count| *count > 0))
     }
 
-    /// How often each API answered with each error. A response may have several.
+    /// How often each API returned each error. A response may contain several errors.
     pub fn errors(&self) -> impl Iterator<Item = (ApiKey, ErrorCode, u64)> {
         let all = ApiKey::ALL.iter().copied().zip(&self.apis);
         all.filter_map(|(key, api)| Some((key, api.errors.get()?))).flat_map(|(key, errors)| {

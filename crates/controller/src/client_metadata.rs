@@ -7,8 +7,8 @@ use raftsman_metadata::MetadataImage;
 use crate::config::KafkaClients;
 use crate::raft::Quorum;
 
-/// Publishes the stored image immediately. The returned future publishes every image from the
-/// catch-up on, and decides whether connections from before it stay open.
+/// Publishes the stored image immediately. The returned future waits until the controller has caught up with the
+/// quorum, then publishes every new image and decides whether connections that authenticated earlier stay open.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
     let KafkaClients { security, publish, secondary, .. } = clients;
     let stored = quorum.feed().image();

@@ -31,23 +31,23 @@ pub struct ControllerConfig {
     pub cluster_id: Option<String>,
     /// `directory.id` of `meta.properties`.
     pub directory_id: DirectoryId,
-    /// Evidence, in words, that this node was in a cluster before this start. If there is any and
-    /// the metadata log is empty, the node may only join a cluster, not help to form one.
+    /// A description of the evidence that this node belonged to a cluster before this startup. If there
+    /// is any and the metadata log is empty, the node may only join a cluster, not help to form one.
     pub earlier_life: Option<String>,
     /// The node's properties file, for the commands that messages suggest.
     pub settings_file: Option<PathBuf>,
     pub session_timeout_ms: u64,
-    /// The cluster's settings in this node's file.
+    /// The cluster-wide settings from this node's server.properties.
     pub defaults: ClusterSettings,
     pub authorizer: Authorizer,
     pub raft: RaftTimings,
-    /// How the balancer authenticates at brokers, if their listener for other brokers needs it.
+    /// How the balancer authenticates to the brokers' inter-broker listeners.
     pub inter_broker_security: Security,
     /// How this controller connects to the others.
     pub controller_security: Security,
     /// Limits of the controllers' listener.
     pub listener_limits: ListenerLimits,
-    /// `controller.quorum.auto.join.enable`: whether this controller asks for a vote once it
+    /// `controller.quorum.auto.join.enable`: whether this controller asks to become a voter once it
     /// follows the metadata. Only used if `voters` is empty.
     pub joins_as_voter: bool,
 }
@@ -76,15 +76,14 @@ impl ControllerConfig {
     }
 }
 
-/// The threads that serve Kafka's clients on the controllers' listener, so that no vote waits for a
-/// client.
+/// The threads that serve Kafka's clients on the controllers' listener, so that no Raft vote waits for a client.
 #[derive(Clone)]
 pub struct KafkaClients {
     /// The listener's name.
     pub listener: Arc<str>,
-    /// What the listener requires of clients and of nodes. The threads check it for both.
+    /// The listener's TLS and SASL requirements, which the network threads enforce for both clients and nodes.
     pub security: ListenerSecurity,
-    /// Stopped with the controller.
+    /// The network threads, which stop when the controller stops.
     pub threads: Arc<NetworkThreads>,
     /// Receives the metadata whenever the controller has applied something, and whether the
     /// controller has caught up with the quorum.
@@ -103,10 +102,9 @@ pub struct SecondaryListener {
 /// Limits of the controllers' listener (`docs/limits.md`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerLimits {
-    /// The most connections at a time. A quarter is reserved for the addresses of controllers and
-    /// brokers.
+    /// The maximum number of open connections. A quarter is reserved for the addresses of controllers and brokers.
     pub max_connections: usize,
-    /// How long a new connection may take to begin HTTP/2, or a first request of Kafka's.
+    /// How long a new connection may take to begin HTTP/2, or to send its first Kafka request.
     pub handshake_timeout: Duration,
 }
 
@@ -149,9 +147,8 @@ pub struct RaftTimings {
 }
 
 impl RaftTimings {
-    /// Timings with which followers wait `ms` for a silent leader
-    /// (`controller.quorum.fetch.timeout.ms`), but not less than by default. A leader whose death
-    /// was noticed is still replaced at once.
+    /// Timings with which followers wait `ms` for a silent leader (`controller.quorum.fetch.timeout.ms`), but not less
+    /// than by default. A leader whose death was noticed is still replaced immediately.
     pub fn with_fetch_timeout(ms: u64) -> RaftTimings {
         let default = RaftTimings::default();
         // A follower waits for the end of the lease, and then for its own timeout.

@@ -21,7 +21,7 @@ use crate::metrics::ControllerMetrics;
 use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage, set_aside};
 use crate::service::{ControllerService, Driver, Input, LoadSurvey, RunningNotice, know_members, survey_while_leading};
 
-/// The most requests that may wait for the driver. The same number may wait for the actor.
+/// The capacity of the driver's input queue, and of the actor's request queue.
 const INPUT_LIMIT: usize = 1024;
 /// How long a stopping controller waits for running tasks.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ pub enum StartError {
     /// The metadata directory cannot be used. The text says what to do.
     #[error("{0}")]
     Storage(String),
-    /// The metadata directory is corrupt. The text has no remedy.
+    /// The metadata directory is corrupt. The message does not say how to recover.
     #[error("{0}")]
     Corrupt(String),
     #[error("the controller's listener cannot be used: {0}")]
@@ -139,7 +139,7 @@ impl Controller {
         let raft_thread = runtime()
             .and_then(|runtime| spawn("raft", runtime, raft.run(storage, ready, stopped)))
             .map_err(StartError::Thread);
-        // Raft answers as soon as it has read its log. If it ends before, the sender is dropped.
+        // The Raft thread reports readiness once it has read its log. If the thread exits earlier, `recv` fails.
         let started = raft_thread.and_then(|thread| match readiness.recv() {
             Ok(Ok((quorum, states))) => Ok((thread, quorum, states)),
             Ok(Err(error)) => Err(error),
@@ -148,7 +148,7 @@ impl Controller {
         let (raft_thread, quorum, states) = match started {
             Ok(started) => started,
             Err(error) => {
-                // An ordinary drop blocks, which is not allowed if the caller is a task.
+                // Dropping a runtime blocks, which tokio does not allow in an async task.
                 decide_runtime.shutdown_background();
                 return Err(error);
             }
@@ -168,8 +168,8 @@ impl Controller {
     }
 }
 
-/// With other controllers, a corrupt metadata directory is set aside. The controller then joins as a new
-/// member, as after the loss of its disk, so that it never votes without what it has acknowledged.
+/// Opens the metadata directory. If there are other controllers, a corrupt directory is set aside. The controller then
+/// joins as a new member, as after the loss of its disk, so that it never votes without what it has acknowledged.
 fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
     let problem = match Controller::open(config) {
         Err(StartError::Corrupt(problem)) => problem,
@@ -225,7 +225,7 @@ fn spawn(name: &str, runtime: Runtime, work: impl Future<Output = ()> + Send + '
 fn actor_config(config: &ControllerConfig) -> ActorConfig {
     ActorConfig {
         node_id: config.node_id,
-        // The driver fills it in once the cluster is known.
+        // The driver sets the cluster ID once the cluster is known.
         cluster_id: "".into(),
         settings: config.defaults.clone(),
         authorizer: config.authorizer.clone(),
@@ -255,7 +255,7 @@ impl RaftThread {
             let quorum = Quorum::start(&self.config, storage).await.map_err(StartError::Raft)?;
             Ok((listener, quorum))
         };
-        // The thread that starts the controller waits for this.
+        // `Controller::start` blocks until a result is sent on `ready`.
         let (listener, quorum) = match started.await {
             Ok(started) => started,
             Err(error) => {
@@ -404,7 +404,7 @@ impl ControllerHandle {
         &self.metrics
     }
 
-    /// The counters of the listener, if it has TLS or SASL. On an open one, nodes are not counted.
+    /// The listener's metrics, if it uses TLS or SASL. An unsecured listener does not count the traffic of nodes.
     pub fn closed_network(&self) -> Option<Arc<NetworkMetrics>> {
         let clients = self.clients.0.as_ref().filter(|clients| !clients.security.is_open())?;
         Some(clients.threads.metrics().clone())
@@ -422,8 +422,8 @@ impl ControllerHandle {
         self.health.borrow().cluster_id.clone()
     }
 
-    /// Waits briefly until the other brokers can know that this node's broker has stopped, if there
-    /// is no other voter that would tell them.
+    /// If this controller is the only voter, waits briefly until this node's stopped broker is fenced.
+    /// No other controller could tell the remaining brokers that it has stopped.
     pub async fn wait_until_broker_is_fenced(&self) {
         let health = self.health();
         let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };
@@ -436,12 +436,12 @@ impl ControllerHandle {
         let mut versions = feed.watch_version();
         let was_fenced = tokio::time::timeout(FENCING_TIMEOUT, versions.wait_for(is_fenced)).await.is_ok();
         if was_fenced {
-            // The entry is on its way to the brokers.
+            // Give the fencing entry time to reach the other brokers.
             tokio::time::sleep(HEARTBEAT_INTERVAL).await;
         }
     }
 
-    /// Stops the controller. Closes the listener first, so that other nodes notice at once. Blocks
+    /// Stops the controller. Closes the listener first, so that other nodes notice immediately. Blocks
     /// until the threads have ended.
     pub fn shutdown(mut self) {
         self.stop_and_join();

@@ -6,10 +6,10 @@ use raftsman_types::BrokerId;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ControllerHealth {
     pub node_id: BrokerId,
-    /// The id of its cluster, once the cluster is formed and known here.
+    /// The cluster ID, once the cluster is formed and this controller knows the ID.
     pub cluster_id: Option<Arc<str>>,
-    /// The cluster that it is bound to: its own, one that it is joining, or one that it has
-    /// promised to help form.
+    /// The cluster that this controller is bound to: its own, one that it is joining, or one that it
+    /// has promised to help form.
     pub bound_to: Option<Arc<str>>,
     /// The `node.id` of the active controller, if known.
     pub active_controller: Option<BrokerId>,
@@ -19,7 +19,7 @@ pub struct ControllerHealth {
     pub voters: usize,
     /// The number of controllers without a vote.
     pub learners: usize,
-    /// Why this controller has stopped for good, and what to do about it. The process should end.
+    /// Why this controller has stopped permanently, and what to do about it. The process should end.
     pub failure: Option<String>,
 }
 

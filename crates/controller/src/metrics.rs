@@ -8,10 +8,10 @@ use tokio::sync::watch;
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
 
-/// How long Raft may take to report its position. It does not answer while its disk hangs.
+/// How long Raft may take to report its position. Raft does not respond while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// Measures a running controller. Does not keep it from stopping.
+/// Collects the metrics of a running controller, without keeping the controller alive.
 #[derive(Debug, Clone)]
 pub struct ControllerMetrics {
     quorum: Weak<Quorum>,
@@ -21,7 +21,7 @@ pub struct ControllerMetrics {
 #[derive(Debug, Clone)]
 pub struct ControllerMeasures {
     pub health: ControllerHealth,
-    /// `None` if Raft did not answer.
+    /// `None` if Raft did not respond.
     pub raft: Option<RaftMeasures>,
     pub cluster: ClusterMeasures,
     pub unclean_elections: u64,
@@ -52,7 +52,7 @@ impl ControllerMetrics {
         Some(self.quorum.upgrade()?.current_image())
     }
 
-    /// Why the controller does not vote although the quorum counts on it.
+    /// Why the controller does not vote although it should be a voter.
     pub fn why_not_voting(&self) -> Option<&'static str> {
         self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.why_not_voting())
     }

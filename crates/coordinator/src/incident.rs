@@ -7,12 +7,11 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::ProducerId;
 
-/// Something that happened to a group or a transactional id. Its text is one line: what clients
-/// have named is quoted and escaped.
+/// Something that happened to a group or a transactional id. Its text is one line: names from clients are quoted and
+/// escaped.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Incident {
-    /// A group starts to divide its work again. Further changes before the next assignment are not
-    /// reported.
+    /// A group starts a rebalance. Further changes before the next assignment are not reported.
     Rebalance {
         group: Str,
         cause: RebalanceCause,
@@ -95,7 +94,7 @@ pub enum Missed {
 }
 
 impl Incident {
-    /// What a summary calls several incidents of this kind.
+    /// The plural name of this kind of incident, for summaries in the log.
     pub fn kind(&self) -> &'static str {
         match self {
             Incident::Rebalance { .. } => "rebalances",
@@ -215,5 +214,5 @@ impl Display for RebalanceCause {
     }
 }
 
-/// Kafka's clients cut their reasons to this length, too.
+/// Kafka's clients truncate the reason for a rejoin to this length, too.
 const MAX_REASON_CHARS: usize = 255;

@@ -1,9 +1,8 @@
 use raftsman_metadata::NamePattern;
 use regex::bytes::{Regex, RegexBuilder};
 
-/// A client's regular expression, which has to match a whole name. Its syntax is RE2's. What RE2
-/// refuses is read in the syntax of the crate `regex`, which clients and stored subscriptions of
-/// earlier versions may use.
+/// A client's regular expression, which has to match a whole name. Its syntax is RE2's. An expression that RE2 rejects
+/// is parsed in the syntax of the crate `regex`, which clients and stored subscriptions of earlier versions may use.
 #[derive(Debug, Clone)]
 pub struct ClientPattern(Syntax);
 
@@ -17,7 +16,7 @@ impl ClientPattern {
     /// Compiles an expression for names of topics, which are ASCII.
     ///
     /// # Errors
-    /// It is valid in neither syntax. The text is RE2's reason.
+    /// The expression is valid in neither syntax. The message is RE2's reason.
     pub fn of_topics(pattern: &str) -> Result<ClientPattern, String> {
         let syntax = NamePattern::of_topics(pattern).map(Syntax::Re2);
         syntax.or_else(|reason| whole(&without_quotes(pattern), false).ok_or(reason)).map(ClientPattern)
@@ -34,7 +33,7 @@ impl ClientPattern {
         NamePattern::new(pattern).map(Syntax::Re2).or_else(|reason| rust().ok_or(reason)).map(ClientPattern)
     }
 
-    /// Whether it matches the whole name.
+    /// Whether the expression matches the whole name.
     pub fn matches(&self, name: &str) -> bool {
         match &self.0 {
             Syntax::Re2(pattern) => pattern.matches(name),
@@ -47,7 +46,7 @@ fn whole(pattern: &str, unicode: bool) -> Option<Syntax> {
     RegexBuilder::new(&format!("^(?:{pattern})$")).unicode(unicode).build().ok().map(Syntax::Rust)
 }
 
-/// Everything between `\Q` and `\E` is literal.
+/// Replaces each `\Q…\E` section by its escaped text.
 fn without_quotes(pattern: &str) -> String {
     let mut out = String::with_capacity(pattern.len());
     let mut rest = pattern;

@@ -43,8 +43,8 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
 fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let file = fs.open(temporary, OpenMode::Truncate).context("create", temporary)?;
     file.write_all_at(bytes, 0).context("write", temporary)?;
-    // Some file systems allocate space only now. The operation is not named "sync", because nothing
-    // relies on this file yet and it can be written again.
+    // Some file systems allocate disk space only at the fsync. The error says "write out", not "sync",
+    // so that a full disk is a transient error: nothing relies on this file yet.
     if sync { file.sync_data().context("write out", temporary) } else { Ok(()) }
 }
 

@@ -16,8 +16,8 @@ pub struct ColdRead {
 }
 
 impl ColdRead {
-    /// Loads the bytes into the page cache and waits for that. Returns whether a repeated read can
-    /// tell that they are there: some file systems do not report what is in memory.
+    /// Loads the bytes into the page cache, blocking until they are there. Returns whether a
+    /// non-blocking read is worth retrying: some file systems do not report what is in memory.
     pub fn load(&self) -> bool {
         // After an error the caller falls back to a blocking read, which reports it.
         self.file.load(self.offset, self.length).is_ok() && self.reports_residency

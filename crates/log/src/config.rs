@@ -5,7 +5,7 @@ use raftsman_records::TimestampType;
 pub struct LogConfig {
     /// `segment.bytes`: a new segment starts before this size is exceeded.
     pub segment_bytes: u64,
-    /// `segment.ms`: a new segment starts when the records of one span more time.
+    /// `segment.ms`: a new segment starts when the active segment's records span more than this time.
     pub segment_ms: i64,
     /// `segment.jitter.ms`: a segment may be rolled up to this much earlier.
     pub segment_jitter_ms: i64,
@@ -21,7 +21,7 @@ pub struct LogConfig {
     pub retention_ms: i64,
     /// `retention.bytes`; -1 disables deletion by size.
     pub retention_bytes: i64,
-    /// `remote.storage.enable`. The two limits above are then `local.retention.*`.
+    /// `remote.storage.enable`. If set, `retention_ms` and `retention_bytes` hold `local.retention.*`.
     pub is_tiered: bool,
     /// `flush.messages`: [`crate::Log::flush_is_due`] after this many records.
     pub flush_messages: u64,

@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(EpochCache::default().end_offset_for(LeaderEpoch(1), 50), None);
     }
 
-    /// The case of KIP-279: after two quick leader changes one request is not enough. Each answer
+    /// The case of KIP-279: after two quick leader changes one request is not enough. Each response
     /// must lead the follower to an older epoch or a lower offset until the logs agree.
     #[test]
     fn logs_that_diverged_twice_find_their_common_offset() {

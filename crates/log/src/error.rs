@@ -81,7 +81,7 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|code| missing.contains(&code))
 }
 
-/// The base offset of the segment, if an error's path is that of its batches.
+/// Parses the base offset from the path of a segment's `.log` file. `None` for any other path.
 pub fn segment_base_offset(path: &Path) -> Option<Offset> {
     let digits = path.file_name()?.to_str()?.strip_suffix(".log")?;
     digits.parse().ok()
@@ -116,8 +116,8 @@ pub enum LogError {
         path.display()
     )]
     CaseConflict { path: PathBuf, existing: String },
-    /// Flushed data is damaged or missing. Nothing was truncated: restore the replica from another
-    /// one, or move its directory away.
+    /// Flushed data is corrupt or missing. Nothing was truncated: restore the replica from another one,
+    /// or move its directory away.
     #[error(
         "{} is corrupt at position {position} (offset {offset}), below its recovery point {recovery_point}: \
          {reason}; the file was left as it is, restore this replica from another one",

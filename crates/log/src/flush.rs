@@ -36,8 +36,8 @@ pub struct FlushTicket {
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
 
-/// The failed sync of a log, locked during each sync. The kernel reports a failure only once, so
-/// another thread's sync of the same file would succeed.
+/// The error of a log's failed sync. The mutex is held during each sync, because the kernel reports a
+/// failure only once and another thread's sync of the same file would succeed.
 pub(crate) type SyncFailure = Mutex<Option<StorageError>>;
 
 #[derive(Debug)]
@@ -58,7 +58,7 @@ pub(crate) struct TicketEpochs {
 }
 
 impl FlushTicket {
-    /// The end offset (exclusive) of what the log has durably once this flush is complete.
+    /// Everything below this offset is durable once this flush is complete.
     pub fn upto(&self) -> Offset {
         self.upto
     }
@@ -138,7 +138,7 @@ impl FlushTicket {
         }
         for path in &self.side_files {
             match self.storage.fs.open(path, OpenMode::Read).and_then(|file| file.sync_data()) {
-                // Retention or a truncation has removed it.
+                // Retention or a truncation has removed the file.
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
                 Err(error) => return Err(StorageError::new("sync", path, error)),
                 Ok(()) => {}

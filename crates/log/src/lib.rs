@@ -1,9 +1,9 @@
 //! One partition's log in Kafka's file format: segments, sparse indexes, producer snapshots and the
 //! leader epoch checkpoint; and the shared files of a log directory, with its journal.
 //!
-//! The code is synchronous. The broker keeps each [`Log`] behind a lock of its own; what logs share,
-//! such as the [`Journal`], locks itself. All I/O goes through [`fs::FileSystem`], so the simulator runs this same code and can cut
-//! the power between any two calls.
+//! The code is synchronous. The broker keeps each [`Log`] behind a lock of its own; shared state, such
+//! as the [`Journal`], has internal locks. All I/O goes through [`fs::FileSystem`], so the simulator
+//! runs this same code and can cut the power between any two calls.
 //!
 //! Rules that hold throughout:
 //! - The batches are authoritative. Indexes, snapshots and leader epochs are rebuilt from them when

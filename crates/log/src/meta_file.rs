@@ -13,10 +13,11 @@ use crate::fs::FileSystem;
 
 pub(crate) const NAME: &str = "meta.properties";
 const JOURNAL_MARK: &str = "+journal";
-/// Follows the mark, because programs quote a version that they do not know.
+/// Instructions appended to the mark. Operators see them, because programs quote an unknown version in their error.
 const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)";
 
-/// The node writes the file without having the directory's journal at hand. Writes are rare.
+/// Serializes writes of the file. The lock is global, because the node writes without access to the
+/// directory's journal, and writes are rare.
 static WRITING: Mutex<()> = Mutex::new(());
 
 /// Replaces the file durably and keeps its mark.

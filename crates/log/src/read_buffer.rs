@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
-/// The allocator serves smaller buffers from memory that it has.
+/// Smaller buffers are not pooled, because the allocator serves them without mapping new pages.
 const RECYCLED_FROM_BYTES: usize = 64 << 10;
 /// The limit of all unused buffers together.
 const MAX_SPARE_BYTES: usize = 8 << 20;
@@ -34,7 +34,8 @@ impl BufferPool {
         Ok(Bytes::from_owner(buffer).slice(..filled))
     }
 
-    /// Memory limits count a response's bytes, so its buffer is at most a quarter larger.
+    /// Takes a pooled buffer that is at most a quarter larger than `length`, because memory limits
+    /// count a response's bytes and not its buffer.
     fn take(&self, length: usize) -> Option<Vec<u8>> {
         let mut spare = self.spare_for(length)?;
         let fitting = spare.iter().rposition(|memory| (length..=length + length / 4).contains(&memory.len()))?;

@@ -75,8 +75,8 @@ impl<'a> BatchScanner<'a> {
         self.bytes(header.size_in_bytes())
     }
 
-    /// The message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a
-    /// crash nor damage produces one. Does not move.
+    /// The message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a crash nor corruption
+    /// produces such a message. The position does not advance.
     pub(crate) fn legacy_message(&mut self) -> Result<Option<StoredMessage>, StorageError> {
         let Scanned::Bad(BatchError::LegacyMagic(_)) = self.header()? else { return Ok(None) };
         let prefix = self.bytes(BATCH_PREFIX_BYTES)?;
@@ -88,9 +88,9 @@ impl<'a> BatchScanner<'a> {
         Ok(StoredMessage::parse(&self.bytes(size)?).ok().filter(|message| message.crc_is_valid))
     }
 
-    /// Moves to the batch that ends at `last_offset`, given by an index entry for the position, and
-    /// returns its header. If Kafka appends several batches at once, the entry has the position of
-    /// the first one and the offset of the last one. `None` if the entry is wrong.
+    /// Moves to the batch that ends at `last_offset`, given by an index entry for the position, and returns its header.
+    /// If Kafka appends several batches in one write, the entry has the position of the first one and the offset of the
+    /// last one. `None` if the entry is wrong.
     pub(crate) fn seek_indexed(&mut self, last_offset: Offset) -> Result<Option<BatchHeader>, StorageError> {
         while let Scanned::Batch(header) = self.header()? {
             if header.last_offset() >= last_offset {
@@ -162,7 +162,7 @@ pub(crate) struct KnownBounds<'a> {
 }
 
 impl KnownBounds<'_> {
-    /// Knows only where the first batch begins.
+    /// Bounds that check only the base offset of the first batch.
     pub(crate) fn from(first_offset: Offset) -> KnownBounds<'static> {
         KnownBounds {
             first_offset: Some(first_offset),
@@ -249,8 +249,8 @@ impl<'a> OrderCheck<'a> {
         Ok(())
     }
 
-    /// The first batch of the current epoch, if it is invalid: a lower epoch follows, and the
-    /// checkpoint file does not have this one.
+    /// The first batch of the current epoch, if it is invalid: a lower epoch follows, and the checkpoint file does not
+    /// have the current epoch.
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::{Bytes, BytesMut};
 use raftsman_types::Offset;
 
-/// Most reads begin in the last few appends. A binary search would touch memory that no processor's
-/// cache has any more.
+/// How many of the newest appends a read checks before it uses a binary search. Most reads begin there, and a binary
+/// search would cause CPU cache misses.
 const NEWEST_TRIED: usize = 8;
 /// The memory that an append takes besides its bytes: its entry, its reference count, and the
 /// allocator's headers.
@@ -73,7 +73,8 @@ impl TailCache {
     /// The bytes of the next append in a buffer that the cache can keep. The cache counts only their
     /// length, so a small batch must not keep its whole request or frame in memory.
     pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
-        let (length, slab_bytes) = (bytes.len(), (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES));
+        let length = bytes.len();
+        let slab_bytes = (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES);
         if self.slab.capacity() < length && length * APPENDS_PER_SLAB <= slab_bytes {
             self.slab = BytesMut::with_capacity(slab_bytes);
         }

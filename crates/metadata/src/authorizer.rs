@@ -11,24 +11,24 @@ use raftsman_types::{Caller, Counter, Principal};
 use crate::MetadataImage;
 use crate::acl::{Acl, Asked, Denial, DenialCause, Operation, Resource, ResourceType, Verdict, WILDCARD};
 
-/// The default refuses everything that no ACL allows.
+/// A node's authorization settings. The default denies everything that no ACL allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AuthorizerSettings {
     /// `super.users`, without `User:`.
     pub super_users: BTreeSet<Arc<str>>,
-    /// The users as which this node connects to others. No ACL takes from them what nodes need of
-    /// each other.
+    /// The users as which this node authenticates to other nodes. No ACL can deny them the permissions that
+    /// inter-node requests need.
     pub own_users: BTreeSet<Arc<str>>,
-    /// Whether nodes connect as `User:ANONYMOUS`, and have ClusterAction as long as the ACLs leave
-    /// it to that principal. Until the metadata is loaded, it is taken that they do.
+    /// Whether nodes connect as `User:ANONYMOUS`. They have ClusterAction only while the ACLs allow it for
+    /// that principal, and before the metadata is loaded.
     pub has_anonymous_nodes: bool,
     /// `allow.everyone.if.no.acl.found`.
     pub allows_if_no_acl: bool,
-    /// `authorizer.log.only`: refusals are reported, and the requests go on.
+    /// `authorizer.log.only`: denials are reported, but not enforced.
     pub only_logs: bool,
 }
 
-/// A node's authorizer. It has no default, so that no part of a node can be left open by mistake.
+/// A node's authorizer. It has no default, so that no part of a node can be left unsecured by mistake.
 #[derive(Clone)]
 pub struct Authorizer(Option<Arc<Standard>>);
 
@@ -39,15 +39,15 @@ struct Standard {
 }
 
 impl Authorizer {
-    /// That of a node without `authorizer.class.name`. It allows everything.
+    /// The authorizer of a node without `authorizer.class.name`. It allows everything.
     pub const NONE: Authorizer = Authorizer(None);
 
-    /// An authorizer that only counts its refusals.
+    /// An authorizer that counts its denials, but does not log them.
     pub fn standard(settings: AuthorizerSettings) -> Authorizer {
         Authorizer::reporting(settings, |_| {})
     }
 
-    /// `report` gets each refusal, on the thread of the request.
+    /// An authorizer that calls `report` for each denial, on the request's thread.
     pub fn reporting(settings: AuthorizerSettings, report: impl Fn(&Denial<'_>) + Send + Sync + 'static) -> Authorizer {
         Authorizer(Some(Arc::new(Standard { settings, rejections: Counter::default(), report: Box::new(report) })))
     }
@@ -64,12 +64,12 @@ impl Authorizer {
         self.settings().is_some_and(|settings| !settings.only_logs)
     }
 
-    /// The number of reported refusals, including those that were only logged.
+    /// The number of reported denials, including those that were only logged.
     pub fn rejections(&self) -> u64 {
         self.0.as_ref().map_or(0, |standard| standard.rejections.get())
     }
 
-    /// Whether the caller may do that. A refusal is reported.
+    /// Whether the caller may perform the operation on the resource. A denial is reported.
     pub fn is_authorized(
         &self,
         image: &MetadataImage,
@@ -82,8 +82,8 @@ impl Authorizer {
         standard.reject(caller, operation, resource.resource_type(), Some(resource.name()), cause)
     }
 
-    /// Like [`Authorizer::is_authorized`], but reports nothing. For what the caller has not asked
-    /// for by name, such as the items of a list.
+    /// Like [`Authorizer::is_authorized`], but reports nothing. Used for resources that the caller has not
+    /// asked for by name, such as the items of a list.
     pub fn permits(
         &self,
         image: &MetadataImage,
@@ -94,7 +94,7 @@ impl Authorizer {
         !self.is_enforcing() || self.has_right(image, caller, operation, resource)
     }
 
-    /// Whether the caller has one of two rights. A refusal is reported for the second.
+    /// Whether the caller has one of two permissions. A denial is reported for the second.
     pub fn is_authorized_by_either(
         &self,
         image: &MetadataImage,
@@ -105,8 +105,8 @@ impl Authorizer {
         self.has_right(image, caller, first.0, first.1) || self.is_authorized(image, caller, second.0, second.1)
     }
 
-    /// Whether the caller may do that to some resource of the type, existing or not. A refusal is
-    /// reported.
+    /// Whether the caller may perform the operation on some resource of the type, existing or not. A denial
+    /// is reported.
     pub fn is_authorized_for_any(
         &self,
         image: &MetadataImage,
@@ -130,7 +130,7 @@ impl Authorizer {
         allowed.fold(0, |bits, operation| bits | 1 << operation.code())
     }
 
-    /// Whether something may be refused to this caller with this image.
+    /// Whether any operation can be denied to this caller under this image.
     pub fn restricts(&self, image: &MetadataImage, caller: &Caller) -> bool {
         self.asked(caller, Operation::All).is_some_and(|(Standard { settings, .. }, _)| {
             let allows_all = settings.allows_if_no_acl && image.acls.is_empty() && image.cluster_id.is_some();
@@ -138,21 +138,21 @@ impl Authorizer {
         })
     }
 
-    /// Whether the audit log gets this caller's changes. It has nothing to say about anonymous
-    /// clients of an unsecured cluster.
+    /// Whether the audit log records this caller's changes. Internal operations and anonymous clients of an
+    /// unsecured cluster are not audited.
     pub fn audits(&self, caller: &Caller) -> bool {
         caller.principal != Principal::Node && (self.is_configured() || caller.principal != Principal::anonymous())
     }
 
-    /// Whether an ACL can take the right to act as a node from this caller.
+    /// Whether an ACL can revoke this caller's ClusterAction permission.
     pub fn may_revoke_cluster_action(&self, caller: &Caller) -> bool {
         self.asked(caller, Operation::ClusterAction).is_some_and(|(Standard { settings, .. }, asked)| {
             !settings.only_logs && !settings.own_users.contains(asked.user)
         })
     }
 
-    /// Whether this change of the ACLs takes ClusterAction from nodes that do not log in. The
-    /// addresses from which they connect are not known, so they need it from every host.
+    /// Whether this change of the ACLs takes ClusterAction from nodes that do not authenticate. The addresses
+    /// from which they connect are not known, so they need it from every host.
     pub fn would_lock_out_nodes(&self, before: &MetadataImage, after: &MetadataImage) -> bool {
         let caller = Caller::of(Principal::anonymous());
         let Some((standard, asked)) = self.asked(&caller, Operation::ClusterAction) else { return false };
@@ -167,7 +167,7 @@ impl Authorizer {
         self.asked(caller, operation).is_none_or(|(standard, asked)| standard.judge(image, asked, resource).is_ok())
     }
 
-    /// `None` if the caller may do everything.
+    /// The authorizer and the check to evaluate; `None` if the caller may do everything.
     fn asked<'a>(&'a self, caller: &'a Caller, operation: Operation) -> Option<(&'a Standard, Asked<'a>)> {
         let standard = self.0.as_deref()?;
         match &caller.principal {
@@ -218,7 +218,7 @@ impl Standard {
         }
     }
 
-    /// Reports a refusal, and returns whether the request goes on nevertheless.
+    /// Reports a denial. Returns true if the request is allowed anyway (`authorizer.log.only`).
     fn reject(
         &self,
         caller: &Caller,
@@ -233,8 +233,8 @@ impl Standard {
     }
 }
 
-/// What nodes ask of each other besides ClusterAction: the balancer describes log directories, and
-/// share groups list offsets and write dead letters.
+/// Whether inter-node requests need this permission. Besides using ClusterAction, the balancer describes log
+/// directories, and share groups list offsets and write dead letters.
 fn is_needed_by_nodes(image: &MetadataImage, operation: Operation, resource: Resource<'_>) -> bool {
     match (operation, resource) {
         (Operation::ClusterAction, Resource::Cluster)
@@ -259,8 +259,8 @@ impl PartialEq for Authorizer {
 }
 
 impl MetadataImage {
-    /// For tests: replaces the ACLs by ones that allow everybody everything, except these rights of
-    /// one user. The image also gets a cluster id, without which no ACL counts.
+    /// For tests: replaces the ACLs by ones that allow everybody everything, except these permissions of one
+    /// user. The image also gets a cluster id, without which no ACL applies.
     pub fn allow_all_but(&mut self, user: &str, permissions: &[(Operation, Resource<'_>)]) {
         let everything = Acl::allow(WILDCARD, Operation::All, Resource::Topic(WILDCARD));
         let allowed = ResourceType::VALUES.iter().map(|&resource_type| Acl { resource_type, ..everything.clone() });

@@ -9,8 +9,8 @@ use crate::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 /// The differences between two images. Publishers act on them without comparing whole images.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataDelta {
-    /// Changed, new and removed partitions, ordered by topic id and index. Each appears once,
-    /// except that a topic that came back under another name is first removed and then new.
+    /// Changed, new and removed partitions, ordered by topic id and index. Each appears once, except that a
+    /// topic that was undeleted under another name is first removed and then added.
     pub partitions: Vec<PartitionDelta>,
     /// Brokers that were registered, changed or removed, or whose demotion changed.
     pub brokers: Vec<BrokerId>,

@@ -29,9 +29,9 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The feature of consumer groups (KIP-848), at level 1.
 pub const GROUP_VERSION: &str = "group.version";
 
-/// The feature of share groups (KIP-932), at level 1. Kafka has dead-letter topics (KIP-1191) from
-/// level 2 on, but new clusters of `4.3-IV0` cannot have that level: `--release-version 4.3` would
-/// be refused as a downgrade. So here level 1 is enough.
+/// The feature of share groups (KIP-932), at level 1. Kafka has dead-letter topics (KIP-1191) from level 2
+/// on, but new clusters of `4.3-IV0` cannot have that level: `--release-version 4.3` would be rejected as a
+/// downgrade. So here level 1 is enough.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// The feature of streams groups (KIP-1071), at level 1.
@@ -85,30 +85,28 @@ pub fn check_supported(image: &MetadataImage, node: &str, supported: &[FeatureRa
     ))
 }
 
-/// The registered brokers that do not know a feature, at whatever level. What several brokers do
-/// together has to wait until there are none while a cluster is upgraded. A fenced broker counts,
-/// because it may come back.
+/// The registered brokers that support no level of a feature. During an upgrade, functions that involve
+/// several brokers wait until this list is empty. Fenced brokers are included, because they may return.
 pub fn brokers_without(image: &MetadataImage, feature: &str) -> Vec<BrokerId> {
     let lacks = |broker: &BrokerRegistration| broker.features.iter().all(|(name, _, _)| &**name != feature);
     image.brokers.values().filter(|broker| lacks(broker)).map(|broker| broker.id).collect()
 }
 
-/// Whether consumer groups are served: they are finalized, and no broker is left that would not
-/// find their records when it becomes their coordinator.
+/// Whether consumer groups are enabled: the feature is finalized, and every broker supports it, since any
+/// broker may become a group's coordinator.
 pub fn serves_consumer_groups(image: &MetadataImage) -> bool {
     image.features.get(GROUP_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, GROUP_VERSION).is_empty()
 }
 
-/// Whether share groups are served: they are finalized, and no broker is left that would not find
-/// their records when it becomes their coordinator, or does not keep what they hold when it becomes
-/// a partition's leader.
+/// Whether share groups are enabled: the feature is finalized, and every broker supports it, since any broker
+/// may become a group's coordinator or a share partition's leader.
 pub fn serves_share_groups(image: &MetadataImage) -> bool {
     image.features.get(SHARE_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, SHARE_VERSION).is_empty()
 }
 
-/// Whether streams groups are served, by the same rule.
+/// Whether streams groups are enabled: the feature is finalized, and every broker supports it.
 pub fn serves_streams_groups(image: &MetadataImage) -> bool {
     image.features.get(STREAMS_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, STREAMS_VERSION).is_empty()
@@ -157,7 +155,7 @@ pub fn check_link_exclusions(image: &MetadataImage) -> Result<(), &'static str> 
 /// Checks that a link may use `what`: a rewind, a start position, or credentials that are not in clear text.
 ///
 /// # Errors
-/// The message for a user who asks for it.
+/// The message for a user who asks for the option.
 pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String> {
     if has_link_accounts(image) {
         return Ok(());

@@ -109,12 +109,12 @@ impl LinkState {
         matches!(self, Self::Promoted | Self::FailedOver)
     }
 
-    /// Whether leaders append the source's records. A link in such a state adds new topics.
+    /// Whether leaders append the source's records. A link in such a state also adds new topics.
     pub fn copies(self) -> bool {
         matches!(self, Self::Following | Self::Promoting)
     }
 
-    /// Whether the source's log start, settings and group offsets are followed.
+    /// Whether the source's log start, settings and group offsets are copied in this state.
     pub fn follows(self) -> bool {
         self.copies() || self == Self::Sealing
     }

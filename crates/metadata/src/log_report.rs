@@ -40,9 +40,9 @@ impl LogSummary {
         self.end > other_end && (has_last_record || other_end == 0)
     }
 
-    /// Whether this log has committed records that the other log lacks. Records from before an
-    /// unclean election are no proof, because the election has discarded them. A log without
-    /// epochs has only its high watermark to go by, because all its records are deleted.
+    /// Whether this log has committed records that the other log lacks. Records from before an unclean
+    /// election are no proof, because the election has discarded them. A log without epochs is judged
+    /// by its high watermark alone, because all its records are deleted.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
         self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }

@@ -21,10 +21,10 @@ const POSIX_CLASSES: [&str; 14] = [
 pub struct NamePattern(Regex);
 
 impl NamePattern {
-    /// Compiles an expression for any names.
+    /// Compiles an expression that matches arbitrary Unicode names.
     ///
     /// # Errors
-    /// It is not valid, or too large. The text says why, in one line.
+    /// The expression is invalid or too large. The error is a one-line reason.
     pub fn new(pattern: &str) -> Result<NamePattern, String> {
         NamePattern::compile(Translator { rest: pattern, is_ascii: false })
     }
@@ -53,7 +53,7 @@ impl NamePattern {
     }
 }
 
-/// Reads RE2's syntax and returns that of `regex`. Errors have RE2's words.
+/// Translates RE2's syntax to that of the `regex` crate. Error messages use RE2's wording.
 struct Translator<'a> {
     rest: &'a str,
     is_ascii: bool,
@@ -63,7 +63,9 @@ type Translated = Result<String, &'static str>;
 
 impl<'a> Translator<'a> {
     fn expression(mut self) -> Translated {
-        let (mut out, mut depth, mut follows_repetition) = (String::new(), 0_usize, false);
+        let mut out = String::new();
+        let mut depth = 0_usize;
+        let mut follows_repetition = false;
         while !self.rest.is_empty() {
             let repetition = self.repetition()?;
             if std::mem::replace(&mut follows_repetition, repetition.is_some()) && repetition.is_some() {
@@ -101,7 +103,7 @@ impl<'a> Translator<'a> {
         rest.is_some()
     }
 
-    /// Takes characters as long as they fit, but at most `most`.
+    /// Consumes up to `most` characters while `fits` returns true.
     fn take_while(&mut self, most: usize, fits: impl Fn(char) -> bool) -> &'a str {
         let end = self.rest.chars().take(most).take_while(|next| fits(*next)).map(char::len_utf8).sum();
         let (taken, rest) = self.rest.split_at(end);
@@ -137,7 +139,7 @@ impl<'a> Translator<'a> {
         Ok(Some(&start[..start.len() - self.rest.len()]))
     }
 
-    /// What follows a `(`: the start of a group, which ends in `:`, or a change of flags.
+    /// Translates what follows a `(`: the start of a group, which ends in `:`, or a change of flags.
     fn opening(&mut self) -> Translated {
         const UNSUPPORTED: &str = "invalid or unsupported Perl syntax";
         if self.take("?P<") || self.take("?<") {
@@ -180,9 +182,10 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// What follows a `[`. A `]` in the first place is a literal.
+    /// Translates a character class after its opening `[`. A leading `]` is a literal.
     fn class(&mut self) -> Translated {
-        let (negation, mut items) = (if self.take("^") { "^" } else { "" }, String::new());
+        let negation = if self.take("^") { "^" } else { "" };
+        let mut items = String::new();
         while items.is_empty() || !self.take("]") {
             if self.rest.is_empty() {
                 return Err("missing closing ]");
@@ -255,7 +258,7 @@ impl<'a> Translator<'a> {
                     .and_then(|digits| number(digits, 16)),
                 letter => "afnrtv".find(letter).and_then(|index| "\x07\x0c\n\r\t\x0b".chars().nth(index)),
             },
-            // A single digit would refer to a group.
+            // A single nonzero digit would be a backreference, which RE2 does not support.
             _ if octal.len() == 1 && octal != "0" => None,
             _ => number(octal, 8),
         };
@@ -344,7 +347,7 @@ mod tests {
         }
     }
 
-    /// Test builds get all tables through proptest, so no pattern can show that one is missing.
+    /// Checks Cargo.toml, because proptest enables all Unicode tables in test builds and would hide a missing one.
     #[test]
     fn the_release_has_the_unicode_tables() {
         let line = include_str!("../../../Cargo.toml").lines().find(|line| line.starts_with("regex-syntax"));

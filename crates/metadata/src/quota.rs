@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub enum QuotaKind {
     /// Bytes of Produce requests (KIP-13).
     Produce,
-    /// Bytes of records in answers to Fetch and ShareFetch (KIP-13).
+    /// Bytes of records in Fetch and ShareFetch responses (KIP-13).
     Fetch,
     /// Percent of one thread (KIP-124).
     RequestTime,
@@ -43,7 +43,7 @@ impl QuotaKind {
 /// A user or a client id in a [`QuotaEntity`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QuotaName {
-    /// Each one that has no quota of its own.
+    /// Matches every user or client ID that has no quota of its own.
     Default,
     Named(Arc<str>),
 }
@@ -62,12 +62,14 @@ impl QuotaEntity {
     pub const CLIENT_ID: &str = "client-id";
     pub const IP: &str = "ip";
 
-    /// Reads Kafka's form: a name for each type, where `None` is the default.
+    /// Parses Kafka's (entity type, name) pairs. A name of `None` means the default entity.
     ///
     /// # Errors
     /// The message for INVALID_REQUEST.
     pub fn from_parts<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Result<QuotaEntity, String> {
-        let (mut user, mut client_id, mut ip) = (None, None, None);
+        let mut user = None;
+        let mut client_id = None;
+        let mut ip = None;
         for (entity_type, name) in parts {
             let field = match entity_type {
                 QuotaEntity::USER => &mut user,

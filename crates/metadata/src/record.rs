@@ -40,7 +40,7 @@ pub enum MetadataRecord {
         controller: BrokerId,
         features: Vec<FeatureRange>,
     },
-    /// The features that a controller had reported were forgotten.
+    /// A controller's registration, which lists its supported features, was removed.
     UnregisterController {
         controller: BrokerId,
     },
@@ -102,7 +102,7 @@ pub enum MetadataRecord {
         at: TopicIdPartition,
         log: Option<Arc<RemoteLog>>,
     },
-    /// A topic was copied to the deleted topics that can be brought back. `DeleteTopic` follows.
+    /// A topic was added to `deleted_topics`, so that it can be undeleted. A `DeleteTopic` record follows.
     KeepTopic {
         topic_id: TopicId,
         deleted_at: WallTime,
@@ -113,17 +113,17 @@ pub enum MetadataRecord {
         at: TopicIdPartition,
         broker: BrokerId,
     },
-    /// A topic left the deleted topics: it has expired, or is being brought back.
+    /// A topic was removed from `deleted_topics`, because it has expired or is being undeleted.
     ForgetTopic {
         topic_id: TopicId,
     },
-    /// A topic was brought back with this many partitions.
+    /// A topic was undeleted with this many partitions.
     MarkUndeleted {
         topic_id: TopicId,
         partitions: i32,
     },
-    /// A deleted topic's folder in the bucket has to be emptied, or is empty if `deleted_at` is
-    /// `None`.
+    /// The objects under a deleted topic's prefix in object storage have to be deleted, or have been if
+    /// `deleted_at` is `None`.
     SetAbandonedFolder {
         topic_id: TopicId,
         deleted_at: Option<WallTime>,

@@ -134,9 +134,10 @@ impl MetadataImage {
     /// Checks that the level which a record needs is finalized, so that every node can read it.
     ///
     /// # Errors
-    /// It is not. The record must not be written.
+    /// The level is not finalized. The record must not be written.
     pub fn check_writable(&self, record: &MetadataRecord) -> Result<(), BrokenInvariant> {
-        let (needed, finalized) = (record.level(), self.feature_level(RAFTSMAN_METADATA_VERSION));
+        let needed = record.level();
+        let finalized = self.feature_level(RAFTSMAN_METADATA_VERSION);
         ensure!(
             needed <= finalized,
             "a record needs {RAFTSMAN_METADATA_VERSION}={needed}, but {finalized} is finalized"

@@ -114,7 +114,9 @@ impl MetadataImage {
     /// have the same names.
     fn records_of_deleted_topics(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let kept = self.deleted_topics.values().flat_map(|deleted| {
-            let (topic_id, deleted_at, expires_at) = (deleted.topic.id, deleted.deleted_at, deleted.expires_at);
+            let topic_id = deleted.topic.id;
+            let deleted_at = deleted.deleted_at;
+            let expires_at = deleted.expires_at;
             deleted.to_records(deleted.topic.name.clone(), Arc::clone).chain([
                 MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at },
                 MetadataRecord::DeleteTopic { topic_id },

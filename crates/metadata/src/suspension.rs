@@ -1,16 +1,16 @@
 //! The reasons for which deletion is suspended until an operator confirms.
 //!
-//! They are not in the metadata log, because one of them is that this log cannot be trusted. Brokers
-//! store them and exchange them through the active controller. Merging is commutative and a
-//! confirmation wins, so all nodes end up with the same set.
+//! Suspensions are not in the metadata log, because one cause is that this log cannot be trusted.
+//! Brokers store suspensions and exchange them through the active controller. Merging is commutative
+//! and a confirmation wins, so all nodes end up with the same set.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The largest difference from the majority's clock at which a node still deletes.
+/// The maximum clock skew from the majority of nodes. A node with a larger skew stops deleting data.
 pub const CLOCK_SKEW_MAX_MS: u64 = 300_000;
 
-/// Beyond this number, confirmations are forgotten.
+/// When there are more entries than this, confirmed suspensions are evicted.
 const MAX_ENTRIES: usize = 4096;
 
 /// The kind of a [`Suspension`].
@@ -22,7 +22,7 @@ pub enum SuspensionCause {
     SecondWriter,
 }
 
-/// A reason not to delete.
+/// A reason for which data deletion is suspended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Suspension {
     pub cause: SuspensionCause,
@@ -30,7 +30,7 @@ pub struct Suspension {
     pub message: Arc<str>,
 }
 
-/// Suspensions by a random ID. Of a confirmed one, only the ID is kept.
+/// Suspensions by their random IDs. The value is `None` once an operator has confirmed the suspension.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Suspensions(pub BTreeMap<u64, Option<Suspension>>);
 

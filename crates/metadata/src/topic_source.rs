@@ -1,8 +1,8 @@
 //! Where the records of a new topic come from, if it does not begin empty.
 //!
-//! Tools reach the controller in Kafka's protocol, so they say that in CreateTopics, with entries
-//! among the topic's settings whose names begin with `raftsman.source.`. Kafka and earlier releases
-//! reject such a request as one with unknown settings, and never create an empty topic instead.
+//! Tools reach the controller only through the Kafka protocol, so they pass the source in CreateTopics,
+//! as topic settings with the prefix `raftsman.source.`. Kafka and earlier releases reject these
+//! settings as unknown, so they never create an empty topic instead.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -22,11 +22,11 @@ pub enum TopicSource {
     Backup(RestoredTopic),
 }
 
-/// A topic whose objects are in this cluster's part of the bucket already.
+/// A topic whose objects are already under this cluster's prefix in object storage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoredTopic {
     pub topic_id: TopicId,
-    /// The cluster hands out no producer id below this one from now on.
+    /// After the restore, the controller allocates no producer ID below this value.
     pub next_producer_id: i64,
     /// All partitions, in order.
     pub partitions: Vec<RestoredPartition>,
@@ -36,7 +36,7 @@ pub struct RestoredTopic {
 pub struct RestoredPartition {
     /// The first leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Its version is not sent: it becomes 1.
+    /// The remote log. Its `version` is not encoded, and is 1 after parsing.
     pub log: Option<RemoteLog>,
 }
 

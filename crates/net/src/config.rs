@@ -7,7 +7,7 @@ use std::time::Duration;
 pub struct NetworkConfig {
     /// `num.network.threads`: single-threaded runtimes that own connections and run their requests.
     pub num_network_threads: usize,
-    /// `socket.request.max.bytes`: the longest frame taken.
+    /// `socket.request.max.bytes`: the maximum size of a request frame.
     pub socket_request_max_bytes: usize,
     /// `queued.max.request.bytes`, but limited by default: the bytes that all requests being
     /// received or handled may use together. Responses have [their own budget](crate::ResponseBudget).
@@ -28,14 +28,14 @@ pub struct NetworkConfig {
     /// `max.connection.creation.rate`: connections accepted per second. Further clients wait in the
     /// socket's queue.
     pub max_connection_creation_rate: u32,
-    /// Further limits of single listeners, by their names in lower case.
+    /// Additional limits for individual listeners, by lowercase listener name.
     pub listeners: HashMap<String, LimitsOfListener>,
     /// `connections.max.idle.ms`.
     pub connections_max_idle: Duration,
-    /// Time for a new connection to send its first request, plus one second for every 64 KiB of it.
-    /// It is also the time for a connection's handshake and login together.
+    /// The timeout for a connection's first request, extended by one second for every 64 KiB received. Also the timeout
+    /// for the TLS handshake and authentication together.
     pub first_request_timeout: Duration,
-    /// Connections of a broker's listener that have not completed their handshake and login.
+    /// The maximum number of connections per broker listener that have not completed TLS and authentication.
     pub max_pending_authentications: usize,
     /// Time for each 512 KiB of a frame. While the byte budget is used up, a sender has ten seconds
     /// and must send a mebibyte per second, so that slow senders do not hold the budget.

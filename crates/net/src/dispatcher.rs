@@ -18,7 +18,7 @@ const DEFAULT_RESPONSE_BYTES: usize = 64 << 20;
 /// The other end of an accepted connection.
 #[derive(Debug, Clone)]
 pub struct Peer {
-    /// The listener it came in on.
+    /// The name of the listener that accepted the connection.
     pub listener: Arc<str>,
     pub address: SocketAddr,
     pub connected_at: Instant,
@@ -37,7 +37,7 @@ impl Peer {
         }
     }
 
-    /// A socket for both versions of IP reports IPv4 clients as `::ffff:a.b.c.d`. This undoes that.
+    /// Converts `::ffff:a.b.c.d`, which a dual-stack socket reports for IPv4 clients, to an IPv4 address.
     pub(crate) fn canonical(self) -> Peer {
         Peer { address: SocketAddr::new(self.address.ip().to_canonical(), self.address.port()), ..self }
     }
@@ -63,25 +63,25 @@ impl From<Frame> for Reply {
 /// Carries out a request.
 pub type ResponseFuture = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>>>>;
 
-/// A request that has been recognized but not begun. Its future does nothing before its first poll.
+/// A request that has been dispatched but not started. Its future does nothing before the first poll.
 pub struct Dispatched {
     pub response: ResponseFuture,
-    /// Whether it may begin while earlier requests of its kind are not complete.
+    /// Whether the request may start while earlier requests with this flag are incomplete.
     pub overlaps: bool,
 }
 
 impl Dispatched {
-    /// The answer is there already.
+    /// Wraps a response that is already complete.
     pub(crate) fn responded(frame: Frame) -> Dispatched {
         Dispatched { response: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
     }
 
-    /// No request: ends the connection.
+    /// A pipeline entry that closes the connection.
     pub(crate) fn closes(close: CloseReason) -> Dispatched {
         Dispatched { response: Box::pin(std::future::ready(Err(close))), overlaps: false }
     }
 
-    /// The same after a pause.
+    /// Delays the result by `delay`.
     pub(crate) fn after(self, delay: Duration) -> Dispatched {
         let response = async move {
             tokio::time::sleep(delay).await;
@@ -91,13 +91,12 @@ impl Dispatched {
     }
 }
 
-/// Gives requests their meaning. A broker's registry of APIs is one; the tests of this crate have
-/// their own.
+/// Routes requests to their handlers. Implemented by the broker's API registry, and by this crate's tests.
 pub trait Dispatcher: Send + Sync {
     /// Counts a new connection against the quota of its address.
     ///
     /// # Errors
-    /// It was not counted. It may ask once more after this time.
+    /// The throttle time, after which the caller may try once more. The connection was not counted.
     fn admit(&self, _address: IpAddr) -> Result<(), Duration> {
         Ok(())
     }
@@ -111,27 +110,26 @@ pub trait Dispatcher: Send + Sync {
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher>;
 }
 
-/// Turns the frames of one connection into requests, and keeps what it has to remember between
-/// them.
+/// Turns the frames of one connection into requests, and holds the state of that connection.
 pub trait ConnectionDispatcher: Send {
     /// Reads the header of a frame (without its length) and prepares the request. `caller` is its
     /// sender, without a client id. This must change nothing but the connection: a panic here ends
     /// only the connection.
     ///
     /// # Errors
-    /// [`CloseReason`] for a frame that is no request this broker serves.
+    /// [`CloseReason`] if the frame is not a request that this broker serves.
     fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason>;
 
-    /// As [`Self::dispatch`], for the ApiVersions request of a client that still has to log in.
+    /// Like [`Self::dispatch`], for the ApiVersions request of an unauthenticated client.
     ///
     /// # Errors
-    /// As there.
+    /// See [`Self::dispatch`].
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.dispatch(frame, caller)
     }
 
-    /// Whether the next request may be read before the earlier ones are answered. Not if one of them
-    /// is likely to mute the connection: later ones would run too early, or wait in memory.
+    /// Whether the next request may be read before earlier requests are complete. False if one of them is likely to
+    /// mute the connection, because later requests would run too early or wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
     }

@@ -11,18 +11,17 @@ use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
-/// A step that takes longer has waited for a processor rather than used it.
+/// The maximum sleep after a handshake step. A step that took longer was waiting for a CPU rather than using it.
 const MAX_REST: Duration = Duration::from_millis(2);
 /// When the processors are busy, a thread with this niceness gets a third of the time of another.
 const LISTENERS_NICENESS: i32 = 5;
 
-/// For the handshakes and passwords of the HTTP listeners. They are apart from those of Kafka's
-/// listeners, so that a health probe does not wait behind thousands of clients.
+/// Runs TLS handshakes and password checks for the HTTP listeners. Kafka listeners have separate threads, so that a
+/// health probe does not wait behind thousands of clients.
 pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
 
-/// Threads for handshakes. Each handshake takes about a millisecond of computing, for which no
-/// request and no vote should wait. There is a thread for every second processor, and each works
-/// half of the time at most. They start with the first handshake.
+/// Threads for handshakes, each of which takes about a millisecond of CPU time that must not delay requests or Raft
+/// votes. There is one thread per two CPUs, busy at most half of the time. The threads start on first use.
 pub(crate) struct HandshakeThreads {
     runtime: Mutex<Option<Runtime>>,
     niceness: i32,
@@ -38,8 +37,7 @@ impl HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: LISTENERS_NICENESS }
     }
 
-    /// Runs `work` until it is done or the future is dropped. Its socket stays with the runtime
-    /// that watches it.
+    /// Runs `work` until it completes or the future is dropped. Sockets stay registered with their original runtime.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl Future<Output = io::Result<T>> + Send + 'static,
@@ -50,7 +48,7 @@ impl HandshakeThreads {
         ended.unwrap_or_else(|| Err(io::Error::other("the threads for handshakes have ended")))
     }
 
-    /// Returns when the work that waits for the threads now has had its turn.
+    /// Waits until the currently queued work has been polled.
     pub(crate) async fn catch_up(&self) {
         let started = self.runtime.lock().as_ref().map(|runtime| runtime.spawn(async {}));
         if let Some(turn) = started {

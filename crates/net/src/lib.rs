@@ -7,7 +7,7 @@
 //!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
 //!   [`endpoint`], and HTTP an [`HttpClient`].
 //!
-//! Both ways a connection is a [`Stream`].
+//! Both incoming and outgoing connections are a [`Stream`].
 //!
 //! Reading order: `stream`, `listener`, `dispatcher`, `threads::serve`, `connection`, `dial`,
 //! `exchange`, `liveness`.

@@ -13,11 +13,11 @@ use crate::sasl::SaslServer;
 pub struct ListenerSecurity {
     pub tls: Option<Arc<ServerTls>>,
     pub sasl: Option<Arc<SaslServer>>,
-    /// A weaker protocol that is accepted as well, while a running cluster is being closed.
+    /// A weaker protocol that is also accepted while a running cluster is being secured.
     pub previous: Option<PreviousProtocol>,
     /// The principal of clients that would be anonymous.
     pub principal: Option<Principal>,
-    /// Logins wait until this is true, so that no user is refused because the metadata is old.
+    /// Authentication waits until this is true, so that no user is rejected because of stale metadata.
     pub knows_users: Option<watch::Receiver<bool>>,
     /// Set on a controller's listener, whose connections cannot wait for the metadata.
     pub provisional: Option<ProvisionalAuth>,
@@ -27,7 +27,7 @@ pub struct ListenerSecurity {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PreviousProtocol {
     Plaintext,
-    /// Only beside SASL_SSL.
+    /// Valid only on a SASL_SSL listener.
     SaslPlaintext,
 }
 
@@ -37,7 +37,7 @@ impl ListenerSecurity {
         self.tls.is_none() && self.sasl.is_none()
     }
 
-    /// The principal of a client without a login and without a certificate.
+    /// The principal of a client that uses neither SASL nor a certificate.
     pub fn default_principal(&self) -> Principal {
         self.principal.clone().unwrap_or_else(Principal::anonymous)
     }
@@ -47,7 +47,7 @@ impl ListenerSecurity {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[repr(i16)]
 pub enum SecurityProtocol {
-    /// Nothing.
+    /// Neither TLS nor SASL.
     #[default]
     Plaintext = 0,
     /// TLS.
@@ -59,12 +59,12 @@ pub enum SecurityProtocol {
 }
 
 impl SecurityProtocol {
-    /// Kafka's number for it, as in broker registrations.
+    /// Kafka's ID of the protocol, as in broker registrations.
     pub fn code(self) -> i16 {
         self as i16
     }
 
-    /// The protocol of a name in upper case, like `SASL_SSL`.
+    /// Parses an uppercase name, such as `SASL_SSL`.
     pub fn from_name(name: &str) -> Option<SecurityProtocol> {
         match name {
             "PLAINTEXT" => Some(SecurityProtocol::Plaintext),

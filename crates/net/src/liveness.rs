@@ -18,7 +18,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 /// The shortest time for which a connection is idle before a ping is sent.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// The timeout of pings for HTTP/2 libraries, which need one. [`Liveness`] acts long before.
+/// The ping timeout that HTTP/2 libraries require. [`Liveness`] detects a dead peer much earlier.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The longest time without a write while bytes arrive. It exceeds the default interval of broker
 /// heartbeats, which get a response anyway.
@@ -45,8 +45,8 @@ pub struct Liveness<S> {
     last_read: Instant,
     last_write: Instant,
     timer: Pin<Box<Sleep>>,
-    /// Whether the timer runs for the answer to a ping. It starts when this side finds the
-    /// connection idle, so that a pause of this process is not held against the peer.
+    /// Whether the timer is waiting for a ping response. The wait starts when this side finds the connection idle, so
+    /// that a pause of this process does not count as the peer's silence.
     awaits_response: bool,
     read_ahead: BytesMut,
     /// The part of a receipt that is not written yet.
@@ -84,7 +84,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         loop {
             ready!(self.timer.as_mut().poll(cx));
             self.read_waiting_bytes(cx)?;
-            let (now, idle_at) = (Instant::now(), self.last_read + ping_interval(self.silence_limit));
+            let now = Instant::now();
+            let idle_at = self.last_read + ping_interval(self.silence_limit);
             if now < idle_at {
                 self.timer.as_mut().reset(idle_at);
             } else if std::mem::replace(&mut self.awaits_response, true) {
@@ -96,7 +97,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
     }
 
-    /// Reads what has arrived. HTTP/2 stops reading while it cannot write the answer to a ping.
+    /// Buffers the bytes that have arrived, because HTTP/2 stops reading while it cannot write a ping response.
     fn read_waiting_bytes(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let mut chunk = [0; 4096];
         while self.read_ahead.len() < MAX_READ_AHEAD {

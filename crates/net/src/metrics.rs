@@ -21,15 +21,14 @@ pub struct NetworkMetrics {
 pub struct ListenerMetrics {
     pub opened: Counter,
     pub closed: Counter,
-    /// Connections that a limit refused.
+    /// Connections that were rejected because of a limit.
     pub rejected: Counter,
     pub authentications: Counter,
     pub failed_authentications: Counter,
-    /// Logins on a connection that has a session already (KIP-368). `authentications` and `failed_authentications`
-    /// do not include them.
+    /// Re-authentications (KIP-368), which `authentications` and `failed_authentications` do not include.
     pub reauthentications: Counter,
     pub failed_reauthentications: Counter,
-    /// TLS handshakes that either side has refused, and plaintext on a TLS port.
+    /// TLS handshakes that either side rejected, and plaintext on a TLS port.
     pub failed_handshakes: Counter,
     of_previous_protocol: AtomicU64,
 }
@@ -37,7 +36,7 @@ pub struct ListenerMetrics {
 impl ListenerMetrics {
     /// The number of open connections.
     pub fn open(&self) -> u64 {
-        // Read in this order, the difference is never negative.
+        // Read `closed` first, so that the difference is never negative.
         let closed = self.closed.get();
         self.opened.get().saturating_sub(closed)
     }
@@ -88,7 +87,7 @@ impl Drop for OpenConnection {
 pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
 
 impl OfPreviousProtocol {
-    /// Also logs the address, so that operators find the clients that they have missed.
+    /// Also logs the address, so that operators can find the clients that are not migrated yet.
     pub(crate) fn count(metrics: &Arc<ListenerMetrics>, peer: &Peer) -> OfPreviousProtocol {
         static RATE: SharedLogLimiter = SharedLogLimiter::new(10);
         if RATE.admit().is_some() {

@@ -1,8 +1,8 @@
 //! Lets code that only reads survive its own panics.
 //!
-//! A panic ends the process, because it may have left replicated state half changed. Code that
-//! changes no such state, and holds no lock for writing it, can run in [`contain`] instead. The
-//! process's panic hook asks [`containing`] which of the two it is.
+//! A panic ends the process, because it may have left replicated state half changed. Code that changes no such state,
+//! and holds no lock for writing it, can run in [`contain`] instead. The panic hook calls [`containing`] to decide
+//! whether to end the process.
 
 use std::cell::Cell;
 use std::future::poll_fn;

@@ -1,4 +1,4 @@
-//! What only Linux offers to network threads.
+//! Linux-specific calls, with fallbacks for other systems.
 
 /// Only Linux has a niceness for each thread. Elsewhere the call would affect the whole process.
 pub(crate) fn lower_priority(niceness: i32) {

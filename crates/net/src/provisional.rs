@@ -2,9 +2,9 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// Authentication on a starting controller. The quorum cannot form without connections, so peers are
-/// authenticated against stored credentials, which may have been replaced while the node was down.
-/// Such connections get no responses to Kafka requests, and are closed if that turns out to be so.
+/// Authentication on a starting controller. The quorum cannot form without connections, so peers are authenticated
+/// against stored credentials, which may have been replaced while the node was down. Such connections get no responses
+/// to Kafka requests, and are closed if the credentials prove stale.
 #[derive(Debug, Clone, Default)]
 pub struct ProvisionalAuth(Arc<watch::Sender<Option<bool>>>);
 

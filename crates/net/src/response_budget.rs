@@ -126,7 +126,8 @@ impl Reservation {
     /// if the budget has no space for it.
     #[must_use]
     pub fn reserve_batch(&mut self, bytes: usize) -> bool {
-        let (total, is_first) = (self.filled + bytes, self.filled == 0);
+        let total = self.filled + bytes;
+        let is_first = self.filled == 0;
         if total > self.reserved && self.budget.share_queue.is_empty() {
             self.grow(|budget, others| {
                 let fits = if is_first {
@@ -164,7 +165,8 @@ impl Reservation {
     /// reserved, and at least the size of the last rejected read. Cancel safe.
     pub async fn wait(&mut self) {
         self.keep(0);
-        let (budget, needed) = (self.budget.clone(), self.rejected);
+        let budget = self.budget.clone();
+        let needed = self.rejected;
         budget.waits.add(1);
         let queue = if needed > 0 { &budget.batch_queue } else { &budget.share_queue };
         let _waiter = Waiter::count(queue);
@@ -195,7 +197,9 @@ impl Reservation {
 
     /// Grows to the size that `allowed` returns for the bytes that all other responses use.
     fn grow(&mut self, allowed: impl Fn(&ResponseBudget, usize) -> usize) {
-        let (budget, reserved, mut size) = (&*self.budget, self.reserved, 0);
+        let budget = &*self.budget;
+        let reserved = self.reserved;
+        let mut size = 0;
         let grown = budget.used.fetch_update(SeqCst, SeqCst, |used| {
             size = allowed(budget, used - reserved);
             (size > reserved).then(|| used - reserved + size)
@@ -212,7 +216,7 @@ impl Drop for Reservation {
     }
 }
 
-/// Counts as waiting until it is dropped.
+/// Counts a fetch as waiting until dropped.
 struct Waiter<'a>(&'a Queue);
 
 impl Waiter<'_> {

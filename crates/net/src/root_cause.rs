@@ -1,8 +1,7 @@
 use std::error::Error;
 
-/// Why another node cannot be reached or was lost, for a log line: the innermost cause, like
-/// "Connection refused". What the layers above it add, from gRPC down to HTTP/2, says nothing to an
-/// operator.
+/// The innermost cause of a connection error, such as "Connection refused", for a log line. The gRPC and HTTP/2 errors
+/// that wrap the cause do not help an operator.
 pub fn root_cause(error: &(dyn Error + 'static)) -> String {
     let mut cause = error;
     while let Some(source) = cause.source() {

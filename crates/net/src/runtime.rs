@@ -36,7 +36,8 @@ pub fn block_on<T>(runtime: &Runtime, work: impl Future<Output = T>) -> T {
     fn untyped(runtime: &Runtime, work: Pin<&mut dyn Future<Output = ()>>) {
         runtime.block_on(work);
     }
-    let (mut output, work) = (None, pin!(work));
+    let mut output = None;
+    let work = pin!(work);
     untyped(runtime, pin!(async { output = Some(work.await) }));
     output.expect("block_on returns only after the future has completed")
 }

@@ -18,7 +18,7 @@ impl Activity {
         }
     }
 
-    /// Whether there was any since the last call.
+    /// Whether there was any activity since the last call.
     pub fn take(&self) -> bool {
         self.0.swap(false, Ordering::SeqCst)
     }
@@ -38,7 +38,7 @@ impl<T> WatchedMutex<T> {
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let guard = self.content.lock();
-        // Noted under the lock: a visit that takes this activity finds the change complete.
+        // Activity is recorded under the lock, so that the visit that it triggers sees the complete change.
         self.activity.note();
         guard
     }
@@ -47,7 +47,7 @@ impl<T> WatchedMutex<T> {
         self.content.try_lock().inspect(|_| self.activity.note())
     }
 
-    /// For the periodic visit itself, which would otherwise always cause the next one.
+    /// Locks without recording activity. Otherwise each periodic visit of the replicas would trigger the next one.
     pub fn lock_for_visit(&self) -> MutexGuard<'_, T> {
         self.content.lock()
     }

@@ -17,14 +17,13 @@ pub struct ReplicaConfig {
     /// How long an in-sync follower may stay behind before its leader asks to remove it from the
     /// ISR (`replica.lag.time.max.ms`).
     pub replica_lag_time_max: Duration,
-    /// How long after an answered heartbeat this broker is certain that it still leads its
-    /// partitions (`broker.session.timeout.ms`).
+    /// How long after an acknowledged heartbeat this broker is certain that it still leads its partitions
+    /// (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
     /// How this broker authenticates at leaders, if their listeners need it.
     pub inter_broker_security: Security,
-    /// How long one step of a flush may take before the disk counts as stalled. The default is two
-    /// broker sessions: a stalled disk is as bad as a broker that does not answer, but busy disks
-    /// often pause for a moment.
+    /// How long one step of a flush may take before the disk counts as stalled. The default is two broker sessions: a
+    /// stalled disk is as bad as a broker that does not respond, but busy disks often pause for a moment.
     pub disk_stall_timeout: Duration,
     /// Settings from the node's file. Its `log.*` keys apply to topics without settings of their
     /// own.
@@ -77,11 +76,11 @@ pub struct ReplicaConfig {
     pub journal_bytes: u64,
     /// `None` without `remote.log.storage.system.enable`.
     pub remote: Option<RemoteConfig>,
-    /// `None` never suspends deletion.
+    /// Decides when deletion is suspended. With `None`, deletion is never suspended.
     pub deletion_guard: Option<Arc<dyn DeletionGuard>>,
 }
 
-/// Settings of tiered storage and backups. Values that are altered at run time come first.
+/// Settings of tiered storage and backups. Dynamic settings take precedence.
 #[derive(Debug, Clone)]
 pub struct RemoteConfig {
     pub bucket: Arc<dyn Bucket>,
@@ -95,9 +94,9 @@ pub struct RemoteConfig {
     pub delete_delay: Duration,
     /// How many pieces are uploaded at a time (`remote.log.manager.copier.thread.pool.size`).
     pub uploads: usize,
-    /// Memory for what is read from the bucket (`remote.cache.bytes`).
+    /// Memory for what is read from object storage (`remote.cache.bytes`).
     pub cache_bytes: usize,
-    /// How long ListOffsets waits for the bucket (`remote.list.offsets.request.timeout.ms`).
+    /// How long ListOffsets waits for object storage (`remote.list.offsets.request.timeout.ms`).
     pub lookup_timeout: Duration,
     /// `remote.log.manager.copy.max.bytes.per.second`.
     pub copy_bytes_per_second: i64,

@@ -14,7 +14,8 @@ use tokio::sync::Notify;
 
 const MIN_RETRY: Duration = Duration::from_millis(200);
 const MAX_RETRY: Duration = Duration::from_secs(10);
-/// Each attempt makes the other replicas read their corrupt segments again.
+/// The maximum backoff if a repair needs an operator. It is long, because each attempt makes the other replicas read
+/// their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The most ranges that a message lists.
@@ -42,7 +43,7 @@ pub struct Corruption {
     pub offsets: Option<Range<Offset>>,
     /// Whether no replica and no object storage has an intact copy.
     pub is_unrecoverable: bool,
-    /// If the records are unrecoverable, it ends with the command that skips them.
+    /// A description for operators. For unrecoverable records, it ends with the command that skips them.
     pub message: String,
 }
 
@@ -100,7 +101,7 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
-    /// Returns whether the finding is new.
+    /// Registers a corrupt segment for repair. Returns false if the segment was already reported.
     pub fn report(&self, key: SegmentKey, topic: &Arc<str>, cause: &str) -> bool {
         let mut open = self.open.lock();
         if open.contains_key(&key) {

@@ -12,13 +12,13 @@ use crate::{FetchError, ReplicaManager};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectoryDescription {
-    /// Absolute, as Kafka shows it, also if `log.dirs` has a relative path.
+    /// The absolute path, as Kafka reports it, even if `log.dirs` has a relative path.
     pub path: PathBuf,
     /// Whether the directory has failed. If so, nothing else is known about it.
     pub is_offline: bool,
-    /// The total and the free bytes of its volume, if the system reports them.
+    /// The total and the free bytes of the directory's volume, if the system reports them.
     pub volume: Option<(u64, u64)>,
-    /// Whether it gets no new replicas (KIP-1066).
+    /// Whether the directory gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
     /// Ordered by topic and partition.
     pub replicas: Vec<ReplicaDescription>,
@@ -29,7 +29,7 @@ pub struct DirectoryDescription {
 pub struct DirectoryState {
     pub path: PathBuf,
     pub is_offline: bool,
-    /// Whether the disk is full up to the reserve, so that clients' writes are refused.
+    /// Whether the disk is full up to the reserve, so that clients' writes are rejected.
     pub is_full: bool,
     /// Free bytes at the last check; `None` before the first.
     pub free_bytes: Option<u64>,

@@ -11,12 +11,12 @@ use raftsman_types::Counter;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// After this many failures in a row the bucket counts as down.
+/// After this many failures in a row object storage counts as down.
 const MAX_FAILURES: u32 = 5;
 /// How soon a transfer that waits notices a changed quota.
 const QUOTA_CHECK: Duration = Duration::from_millis(100);
 
-/// Requests to the bucket since this broker started.
+/// Requests to object storage since this broker started.
 #[derive(Debug, Default)]
 pub struct BucketTraffic {
     pub requests: Counter,
@@ -25,7 +25,8 @@ pub struct BucketTraffic {
     pub bytes_read: Counter,
 }
 
-/// One use of the bucket. Copying and reading have one each, so that neither waits for the other.
+/// Rate-limited access to object storage. Uploads and reads use separate instances, so that neither waits for the
+/// other.
 #[derive(Debug)]
 pub(crate) struct MeteredBucket {
     bucket: Arc<dyn Bucket>,
@@ -54,8 +55,8 @@ impl MeteredBucket {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Waits for a permit. Fails if it had to wait and the bucket is down: otherwise thousands of
-    /// partitions would wait for their timeouts one after the other, and not get to their retention.
+    /// Waits for a permit. Fails if it had to wait and object storage is down: otherwise thousands of partitions would
+    /// wait for their timeouts one after the other, and not get to their retention.
     pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
         if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
             return Ok(permit);
@@ -67,7 +68,7 @@ impl MeteredBucket {
             .ok_or_else(|| BucketError::Failed("the latest requests to object storage failed".to_owned()))
     }
 
-    /// Waits until earlier transfers are paid for, then counts this one.
+    /// Waits until the quota covers the earlier transfers, then charges `bytes` to the quota.
     async fn pace(&self, bytes: u64) {
         let rate = || Some(self.bytes_per_second.load(Ordering::Relaxed)).filter(|rate| *rate < i64::MAX);
         if rate().is_none() {

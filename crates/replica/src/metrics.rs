@@ -15,9 +15,9 @@ pub struct TopicTraffic {
     pub bytes_in: Counter,
     pub records_in: Counter,
     pub bytes_out: Counter,
-    /// Batches that were refused although this broker leads.
+    /// Batches that were rejected although this broker leads.
     pub failed_writes: Counter,
-    /// Reads that failed because of damaged data, the disk, the bucket, or too many open files.
+    /// Reads that failed because of corrupt data, the disk, object storage, or too many open files.
     pub failed_reads: Counter,
 }
 
@@ -28,7 +28,7 @@ pub struct ReplicaMetrics {
     /// Bytes of records received from leaders and sent to followers.
     pub replicated_in: Counter,
     pub replicated_out: Counter,
-    /// Rounds of copying to the bucket that ended with an error.
+    /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
     /// Keyed by name, so that the counts continue when a topic is created again. A topic stays here
     /// after the broker's last replica of it has moved away, because a counter must not fall.
@@ -47,7 +47,7 @@ pub struct ReplicaMeasures {
     pub led_until: Option<Offset>,
     /// Committed records that a follower does not have yet; `None` for other replicas.
     pub lag: Option<Offset>,
-    /// Set on the leader of a partition with records in the bucket.
+    /// Set on the leader of a partition with records in object storage.
     pub remote: Option<RemoteMeasures>,
 }
 
@@ -55,20 +55,20 @@ pub struct ReplicaMeasures {
 pub struct RemoteMeasures {
     pub log: RemoteLog,
     pub local_start_offset: Offset,
-    /// All local bytes that the bucket does not have.
+    /// All local bytes that object storage does not have.
     pub uncopied_bytes: u64,
     /// The closed segments of a tiered topic that are due for copying, and their bytes.
     pub late_segments: usize,
     pub late_bytes: u64,
-    /// Whether an open transaction keeps one of those from being copied.
+    /// Whether an open transaction keeps one of the `late_segments` from being copied.
     pub waits_for_transaction: bool,
 }
 
-/// This broker's use of the bucket.
+/// This broker's use of object storage.
 #[derive(Debug, Clone, Copy)]
 pub struct BucketMeasures<'a> {
     pub copying: &'a BucketTraffic,
-    /// For consumers.
+    /// The traffic of reads for consumers.
     pub reading: &'a BucketTraffic,
     pub cache_bytes: usize,
 }
@@ -78,10 +78,10 @@ pub struct BucketMeasures<'a> {
 pub struct LedPartition {
     pub topic: Arc<str>,
     pub partition: i32,
-    /// Whether it has fewer in-sync replicas than replicas. Those that a move is adding do not
+    /// Whether the partition has fewer in-sync replicas than replicas. Replicas that a reassignment is adding do not
     /// count.
     pub is_under_replicated: bool,
-    /// Whether it has fewer in-sync replicas than `min.insync.replicas`, so that acks=all fails.
+    /// Whether the partition has fewer in-sync replicas than `min.insync.replicas`, so that acks=all fails.
     pub is_under_min_isr: bool,
     pub is_at_min_isr: bool,
 }
@@ -108,7 +108,7 @@ impl TopicTraffic {
     }
 
     pub(crate) fn append_failed(&self, error: &AppendError) {
-        // After these the client only has to look for the leader.
+        // These errors are not counted as failures, because the client only has to refresh its metadata.
         if !matches!(error, AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition) {
             self.failed_writes.add(1);
         }

@@ -21,9 +21,9 @@ use crate::{AppendError, FetchSettings, ReplicaConfig};
 pub(crate) struct TopicSettings {
     pub log: LogConfig,
     pub fetch_settings: FetchSettings,
-    /// Without the broker's own settings.
+    /// The topic's tiering policy. The copier fills in the broker-level fields.
     pub tiering: Policy,
-    /// Whether clients may delete its records. Not allowed if the topic is only compacted.
+    /// Whether clients may delete the topic's records. Not allowed if the topic is only compacted.
     pub deletes_records: bool,
     /// Replicas whose leaders throttle what they send to followers that are not in sync. Shared,
     /// because the list may be long and many partitions use it.
@@ -73,7 +73,8 @@ impl TopicSettings {
             self.deletes_records = false;
             self.tiering.retention = Retention { ms: None, bytes: None };
             if !self.log.is_tiered {
-                (self.log.retention_ms, self.log.retention_bytes) = (-1, -1);
+                self.log.retention_ms = -1;
+                self.log.retention_bytes = -1;
             }
         }
         self
@@ -101,11 +102,13 @@ impl TopicSettings {
         match contain("checking a producer's records", || validate_and_inspect(records, &limits, inspect)) {
             Ok(Ok(batch)) => Ok(batch.into_bytes()),
             Err(panicked) => {
-                let (code, message) = (ErrorCode::UnknownServerError, panicked.to_string());
+                let code = ErrorCode::UnknownServerError;
+                let message = panicked.to_string();
                 Err(AppendError::Invalid { code, message, records: Vec::new() })
             }
             Ok(Err(error)) => {
-                let (code, message) = (error.error_code(), error.to_string());
+                let code = error.error_code();
+                let message = error.to_string();
                 let records = if let InvalidRecords::Records(errors) = error { errors.named } else { Vec::new() };
                 Err(AppendError::Invalid { code, message, records })
             }
@@ -113,7 +116,7 @@ impl TopicSettings {
     }
 }
 
-/// The value that was set at run time, otherwise the one from the broker's start.
+/// The dynamic value of `producer.id.expiration.ms` if it is set, otherwise the static value.
 fn producer_id_expiration_ms(image: &MetadataImage, config: &ReplicaConfig) -> i64 {
     let altered = image.broker_setting(config.broker_id, node::PRODUCER_ID_EXPIRATION_MS);
     altered.map_or(config.producer_id_expiration_ms, |ms| if ms < 1 { i64::MAX } else { ms.into() })
@@ -149,7 +152,8 @@ fn local_retention(settings: &TopicConfig) -> (i64, i64) {
 
 fn tiering(settings: &TopicConfig) -> Policy {
     let limits = |ms: i64, bytes: i64| ((ms >= 0).then_some(ms), u64::try_from(bytes).ok());
-    let ((ms, bytes), (local_ms, local_bytes)) = (retention(settings), local_retention(settings));
+    let (ms, bytes) = retention(settings);
+    let (local_ms, local_bytes) = local_retention(settings);
     let (ms, bytes) = limits(ms, bytes);
     let or_local = |lag: i64, local| if lag < 0 { local } else { lag };
     let (lag_ms, lag_bytes) =

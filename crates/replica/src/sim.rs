@@ -12,13 +12,13 @@
 //!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
 //!   replicas between log directories;
 //! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::responded`] replace the task
-//!   that talks to the controller. There is one, which waits for each answer before it sends the
+//!   that talks to the controller. There is one, which waits for each response before it sends the
 //!   next request;
 //! - [`wanted_streams`](SteppedReplicas::wanted_streams), [`dial`](SteppedReplicas::dial) and
 //!   [`FollowerStream`] replace the task that keeps a stream to each leader, and
 //!   [`accept`](SteppedReplicas::accept) and [`AcceptedStream`] the gRPC service;
 //! - [`bucket_work`](SteppedReplicas::bucket_work) and
-//!   [`remote_log_commits`](SteppedReplicas::remote_log_commits) replace the task for the bucket.
+//!   [`remote_log_commits`](SteppedReplicas::remote_log_commits) replace the object storage task.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -53,7 +53,7 @@ pub struct SteppedReplicas {
     manager: ReplicaManager,
     housekeeping: Housekeeping,
     cleaner: Cleaner,
-    /// The turn of each directory's journal that is under way.
+    /// The journal rotation in progress, for each log directory.
     turns: Vec<Option<WriteBehind>>,
 }
 
@@ -126,11 +126,12 @@ impl DeletionWait {
         self.tiered_start.is_some()
     }
 
-    /// Starts to wait for the replicas, once the start has moved.
+    /// Starts to wait for the replicas, once the log start offset has moved.
     fn wait_for_replicas(&mut self) -> Result<(), DeleteRecordsError> {
         let Some(moving) = &mut self.moving else { return Ok(()) };
         let Poll::Ready(moved) = moving.as_mut().poll(&mut Context::from_waker(Waker::noop())) else { return Ok(()) };
-        (self.moving, self.tiered_start) = (None, moved?);
+        self.tiered_start = moved?;
+        self.moving = None;
         self.receiver = self.partition.wait_for_deletion(self.deleted)?.err();
         Ok(())
     }
@@ -244,7 +245,7 @@ impl SteppedReplicas {
         self.manager.replace_diverged();
     }
 
-    /// Whether there is work for which the housekeeping thread would wake at once.
+    /// Whether there is work for which the housekeeping thread would wake immediately.
     pub fn is_urgent(&self) -> bool {
         self.manager.core().housekeeping.is_urgent()
     }
@@ -265,8 +266,7 @@ impl SteppedReplicas {
         flushes
     }
 
-    /// Takes the next step of each journal's turn that is due or under way. Returns whether one is
-    /// under way.
+    /// Takes the next step of each journal rotation that is due or under way. Returns whether one is under way.
     pub fn write_behind(&mut self) -> bool {
         let inner = &self.manager.inner;
         for (turn, directory) in self.turns.iter_mut().zip(inner.directories.iter()) {
@@ -310,8 +310,8 @@ impl SteppedReplicas {
         self.manager.core().isr_queue.take().map(IsrRequest)
     }
 
-    /// The copiers and the loads from the bucket that are due. They need no runtime, and wait only for
-    /// the bucket, for each other and for metadata.
+    /// The copiers and the loads from object storage that are due. They need no runtime, and wait only for
+    /// object storage, for each other and for metadata.
     pub fn bucket_work(&self) -> Vec<BoxFuture<'static, ()>> {
         let core = self.manager.core();
         core.remote.as_ref().map(|remote| remote.take_work(core)).unwrap_or_default()
@@ -382,7 +382,7 @@ impl IsrRequest {
         self.0.changes()
     }
 
-    /// Reports the answer to the leaders.
+    /// Reports the controller's response to the leaders.
     pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         self.0.responded(response);
     }
@@ -396,7 +396,7 @@ impl RemoteLogCommit {
         self.0.requests()
     }
 
-    /// Queues again what the controller has not taken. Returns whether it has taken anything.
+    /// Requeues the changes that the controller has not accepted. Returns whether any change was accepted.
     pub fn responded(self, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
         self.0.responded(&self.1, response)
     }
@@ -428,7 +428,7 @@ impl FollowerStream {
         self.connection.retry_at()
     }
 
-    /// Lets refused followers subscribe again if their waiting time is over.
+    /// Resubscribes the rejected followers whose backoff has expired.
     pub fn retry(&mut self) {
         self.connection.retry();
     }
@@ -473,7 +473,7 @@ fn ready<T>(frame: Poll<Option<T>>) -> Option<T> {
     }
 }
 
-/// No thread and no task runs.
+/// Drivers that start no threads or tasks, because the simulation takes every step.
 pub(crate) struct ByHand;
 
 impl Drivers for ByHand {}

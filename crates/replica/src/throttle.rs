@@ -5,8 +5,8 @@ use raftsman_metadata::{MetadataImage, ThrottledSide};
 use raftsman_replication::CatchUpQuota;
 use raftsman_types::{BrokerId, MonotonicTime};
 
-/// Limits how fast throttled replicas catch up with this broker's leaders, and this broker's
-/// replicas with theirs (KIP-73), and how fast replicas move between log directories.
+/// The replication quotas for the leader and the follower side (KIP-73), and the quota for moves between log
+/// directories.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     leader: Quota,
@@ -28,7 +28,8 @@ impl Throttle {
     /// Applies this broker's rates from the metadata.
     pub fn set_rates(&self, image: &MetadataImage, broker: BrokerId, now: MonotonicTime) {
         for side in [ThrottledSide::Leader, ThrottledSide::Follower] {
-            let (quota, rate) = (self.quota(side), image.throttled_rate(side, broker));
+            let quota = self.quota(side);
+            let rate = image.throttled_rate(side, broker);
             let changed = quota.state.lock().set_rate(rate, now);
             if changed && side == ThrottledSide::Follower {
                 self.changes.fetch_add(1, Ordering::AcqRel);

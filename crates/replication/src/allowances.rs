@@ -23,7 +23,7 @@ impl Allowances {
         self.outstanding.is_empty()
     }
 
-    /// Throttles a subscription. It is allowed nothing at first.
+    /// Throttles a subscription. The initial allowance is zero.
     pub fn throttle(&mut self, subscription: u32) {
         if self.outstanding.insert(subscription, 0).is_none() {
             self.queue.push_back(subscription);
@@ -110,7 +110,7 @@ mod tests {
         assert_eq!(allowances.distribute(0, 100), []);
     }
 
-    /// A subscription that the leader refuses is repeated again and again.
+    /// A follower keeps retrying a subscription that the leader rejects.
     #[test]
     fn repeated_subscriptions_take_no_allowance_from_others() {
         let mut allowances = throttled([1, 2, 3]);

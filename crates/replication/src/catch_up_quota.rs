@@ -12,8 +12,7 @@ const MAX_SAVED: Duration = Duration::from_secs(1);
 /// The longest wait after too much was sent. A single batch can be larger than a low rate allows in
 /// an hour. Kafka also forgets the excess after ten seconds.
 const MAX_OWED: Duration = Duration::from_secs(10);
-/// After the quota was used up, transfers continue when this much has accrued again, not with every
-/// byte.
+/// After the quota was used up, transfers continue when the quota for this duration has accrued, not with every byte.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
 
 /// The bytes that a broker's throttled replicas may send, or receive, while they are not in sync
@@ -66,7 +65,7 @@ impl CatchUpQuota {
         }
     }
 
-    /// Returns bytes that were counted but not sent.
+    /// Credits the quota with bytes that were charged but not sent.
     pub fn refund(&mut self, bytes: usize, now: MonotonicTime) {
         if self.bytes_per_second != i64::MAX {
             self.units += bytes as i128 * BYTE;

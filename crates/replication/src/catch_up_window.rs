@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use raftsman_types::{MonotonicTime, Offset};
 
-/// Records count for at most this long, so that a slow or lost ack cannot stop the others.
+/// Unacknowledged records occupy the window for at most this long, so that a slow or lost ack cannot block other
+/// subscriptions.
 const COUNTED_FOR: Duration = Duration::from_millis(100);
-/// After this many old bytes without a new record, nobody seems to wait for the follower.
+/// The window is lifted after this many catch-up bytes without an append, because no producer seems to be waiting for
+/// the follower.
 const QUIET_FROM_BYTES: usize = 64 << 20;
-/// The most bytes that may be sent on top of the window at once.
+/// The most credit that appends can accumulate for sending beyond the window.
 const MAX_EARNED_BYTES: usize = 8 << 20;
 /// How many waiting subscriptions a tick returns. New records queue behind them.
 const CHECKED_PER_TICK: usize = 256;
@@ -28,9 +30,9 @@ pub struct CatchUpWindow {
     earned_bytes: usize,
     /// Bytes sent since the last append to any of the follower's partitions.
     quiet_bytes: usize,
-    /// The subscriptions that wait for room, in order.
+    /// The subscriptions that wait for space in the window, in order.
     waiting: VecDeque<u32>,
-    /// Whether the next tick returns all of them.
+    /// Whether the next tick returns all waiting subscriptions.
     checks_all: bool,
     /// The subscription that was served last, and its bytes in a row. Serving one for a whole window
     /// leaves the follower few files to sync.
@@ -51,12 +53,12 @@ impl CatchUpWindow {
         }
     }
 
-    /// Whether another piece may be sent. It may be larger than the room that is left.
+    /// Whether more records may be sent. A single send may exceed the space that is left in the window.
     pub fn is_open(&self) -> bool {
         self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes >= QUIET_FROM_BYTES
     }
 
-    /// Notes an append to one of the follower's partitions, in which the follower `is_behind` or not.
+    /// Records an append to one of the follower's partitions. `is_behind` says whether the follower lags there.
     pub fn appended(&mut self, bytes: usize, is_behind: bool) {
         self.quiet_bytes = 0;
         if is_behind {
@@ -76,7 +78,7 @@ impl CatchUpWindow {
         }
     }
 
-    /// Makes room because the follower has the records below `offset`.
+    /// Frees the window space of the records below `offset`, which the follower has acknowledged.
     pub fn acked(&mut self, subscription: u32, offset: Offset) {
         let acked = self.unacked.extract_if((subscription, Offset::MIN)..=(subscription, offset), |_, _| true);
         self.unacked_bytes -= acked.map(|(_, (bytes, _))| bytes).sum::<usize>();
@@ -92,7 +94,7 @@ impl CatchUpWindow {
         }
     }
 
-    /// The subscription to serve next, if there is room.
+    /// The subscription to serve next, if the window is open.
     pub fn next_waiting(&mut self) -> Option<u32> {
         if self.is_open() { self.waiting.pop_front() } else { None }
     }
@@ -103,7 +105,7 @@ impl CatchUpWindow {
         position.and_then(|position| self.waiting.remove(position)).is_some()
     }
 
-    /// Has the next tick return the whole queue, because producers need the follower somewhere.
+    /// Makes the next tick return all waiting subscriptions, because producers may depend on any of them.
     pub fn check_all(&mut self) {
         self.checks_all = self.has_waiting();
     }

@@ -4,7 +4,7 @@
 //! that has the records before one of them and never receives it keeps a deleted key, shows aborted
 //! records, or has a transaction open for ever. Two rules prevent that:
 //!
-//! 1. They are removed only below the offset that all replicas have flushed, in sync or not.
+//! 1. Tombstones and markers are removed only below the offset that all replicas have flushed, in sync or not.
 //! 2. A follower that the first rule may not have covered drops its log and copies it again. It may
 //!    not have been a replica for a while, or may have begun its copy from another leader (see
 //!    [`is_sole_source_of`](crate::Leader::is_sole_source_of)).
@@ -22,7 +22,8 @@ pub struct CompactionGuard {
 }
 
 impl CompactionGuard {
-    /// For a log that was just opened. What its earlier compactions removed is unknown.
+    /// Creates the guard for a log that was just opened. Earlier compactions may have removed any tombstone or marker
+    /// below `compacted_upto`.
     pub fn new(compacted_upto: Offset) -> CompactionGuard {
         CompactionGuard { replicated_offset: 0, removable_below: compacted_upto }
     }

@@ -7,14 +7,14 @@ use raftsman_types::{MonotonicTime, PauseDetector};
 
 use crate::FollowerConfirmation;
 
-/// The most heartbeat answers that wait for their metadata. One arrives in each heartbeat interval.
+/// The most heartbeat responses that wait for their metadata. One arrives in each heartbeat interval.
 const MAX_WAITING: usize = 32;
 
 /// This broker's contact with the active controller, and what its leaders may conclude from it.
 ///
-/// The controller fences a broker that is silent for a session, and elects other leaders. So for
-/// one session after sending a heartbeat that was answered, this broker keeps the leaderships that
-/// it has in the metadata committed at the time of the answer.
+/// The controller fences a broker that is silent for a session, and elects other leaders. So for one session after
+/// sending a heartbeat that got a response, this broker keeps the leaderships that it has in the metadata committed at
+/// the time of the response.
 ///
 /// After that a leader may have been replaced, or there may be no controller to replace it. Its
 /// followers know more: see [`FollowerConfirmation`]. A leader continues while the controller or
@@ -23,12 +23,12 @@ const MAX_WAITING: usize = 32;
 #[derive(Debug, Clone)]
 pub struct ControllerContact {
     session_timeout: Duration,
-    /// The send time of the last heartbeat whose answer counts as contact.
+    /// The send time of the last heartbeat whose response counts as contact.
     last: MonotonicTime,
     /// The metadata version that this broker's replicas have applied.
     metadata_version: u64,
-    /// Answers that will count once this broker has applied their metadata version, with the times
-    /// when their heartbeats were sent.
+    /// Responses that will count once this broker has applied their metadata version, with the times when their
+    /// heartbeats were sent.
     waiting: VecDeque<(u64, MonotonicTime)>,
     /// The controllers have fenced this broker or no longer know its registration, and its metadata
     /// does not name the new leaders yet.
@@ -51,8 +51,8 @@ impl ControllerContact {
         }
     }
 
-    /// Records the answer to a heartbeat that was *sent* at `sent`. The session starts then, not
-    /// with the answer. `metadata_version` is what the controller had committed when it answered.
+    /// Records the response to a heartbeat that was *sent* at `sent`. The session starts then, not with the response.
+    /// `metadata_version` is what the controller had committed when it responded.
     pub fn on_heartbeat_response(&mut self, sent: MonotonicTime, metadata_version: u64) {
         if metadata_version <= self.metadata_version {
             return self.count(sent);
@@ -76,9 +76,8 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// Records that the controllers have fenced this broker or do not know its registration,
-    /// although its metadata does not show that yet. This lasts until a later answer counts or this
-    /// broker has registered again.
+    /// Records that the controllers have fenced this broker or do not know its registration, although its metadata does
+    /// not show that yet. This lasts until a later response counts or this broker has registered again.
     pub fn depose(&mut self) {
         self.waiting.clear();
         self.is_deposed = true;
@@ -94,27 +93,27 @@ impl ControllerContact {
         self.is_deposed
     }
 
-    /// Whether a controller has answered with metadata that the replicas have not applied yet.
+    /// Whether a controller has responded with metadata that the replicas have not applied yet.
     pub fn is_behind(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// The send time of the last heartbeat whose answer counts as contact.
+    /// The send time of the last heartbeat whose response counts as contact.
     pub fn last(&self) -> MonotonicTime {
         self.last
     }
 
-    /// When the contact ends if no further heartbeat is answered, inclusive.
+    /// When the contact ends if no further heartbeat gets a response, inclusive.
     pub fn live_until(&self) -> MonotonicTime {
         self.last + self.session_timeout
     }
 
-    /// Whether a controller answered within a session.
+    /// Whether a controller responded within the session timeout.
     pub fn is_live(&self, now: MonotonicTime) -> bool {
         now.since(self.last) <= self.session_timeout
     }
 
-    /// Whether a leader with this confirmation by its followers may answer clients.
+    /// Whether a leader with this confirmation by its followers may serve clients.
     pub fn may_serve(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
         !self.is_deposed && (self.is_live(now) || confirmation.lasts(now, self.session_timeout))
     }
@@ -163,7 +162,7 @@ mod tests {
         assert!(contact.is_live(at(1100)));
         assert!(!contact.is_live(at(1101)));
         contact.on_heartbeat_response(at(900), 0);
-        contact.on_heartbeat_response(at(300), 0); // an old answer takes nothing back
+        contact.on_heartbeat_response(at(300), 0); // a late response does not shorten the contact
         assert!(contact.is_live(at(1900)));
         assert!(!contact.is_live(at(1901)));
     }

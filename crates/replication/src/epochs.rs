@@ -17,7 +17,7 @@ pub struct LogEnd {
     /// The log start that would survive a crash.
     pub start: Offset,
     pub end: Offset,
-    /// The last epoch in its log; [`LeaderEpoch::NONE`] if there is none.
+    /// The last epoch in the follower's log; [`LeaderEpoch::NONE`] if there is none.
     pub last_epoch: LeaderEpoch,
 }
 
@@ -68,7 +68,7 @@ pub fn compare(follower: LogEnd, leader: LeaderLog) -> LogComparison {
     }
 }
 
-/// Where a follower truncates its log after the answer `Diverging`.
+/// Where a follower truncates its log after the response `Diverging`.
 ///
 /// `own` is the largest epoch in its own log that is not later than the leader's, with its end
 /// offset. `start` is the start of its own log.

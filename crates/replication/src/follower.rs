@@ -7,7 +7,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 use crate::epochs;
 use crate::{Durability, LogPosition};
 
-/// How long a follower waits before it subscribes again after a refusal that may be temporary.
+/// How long a follower waits before it subscribes again after a rejection that may be temporary.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How often a follower whose disk is full checks it again.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -19,7 +19,7 @@ pub enum FollowerEvent {
     Connected,
     /// The stream broke, and all its subscriptions have ended.
     Disconnected,
-    /// The subscription that was asked for has this number.
+    /// The driver has assigned this number to the requested subscription.
     SubscriptionAssigned {
         subscription: u32,
     },
@@ -28,7 +28,7 @@ pub enum FollowerEvent {
         subscription: u32,
         /// The offset that the records start at.
         previous_offset: Offset,
-        /// The epoch of the record before them; [`LeaderEpoch::NONE`] if there is none.
+        /// The epoch of the record before `previous_offset`; [`LeaderEpoch::NONE`] if there is none.
         previous_epoch: LeaderEpoch,
         high_watermark: Offset,
         log_start_offset: Offset,
@@ -40,7 +40,7 @@ pub enum FollowerEvent {
         /// The epoch of the last record.
         last_epoch: LeaderEpoch,
     },
-    /// The records of the last [`FollowerEffect::Append`] do not continue the log or are damaged.
+    /// The records of the last [`FollowerEffect::Append`] do not continue the log or are corrupt.
     AppendRejected,
     /// The disk is full: the records of the last [`FollowerEffect::Append`] do not fit, or a check
     /// has found no space.
@@ -68,11 +68,11 @@ pub enum FollowerEvent {
         subscription: u32,
         /// The end offset of the last common epoch in the leader's log.
         leader_end: Offset,
-        /// The largest epoch in the follower's own log that is not later than that one, with its
+        /// The largest epoch in the follower's own log that is not later than the leader's diverging epoch, with its
         /// end offset.
         own: Option<(LeaderEpoch, Offset)>,
     },
-    /// The leader refuses the subscription.
+    /// The leader rejects the subscription.
     Rejected {
         subscription: u32,
         error: ErrorCode,
@@ -99,7 +99,7 @@ pub enum FollowerEffect {
         log_end_offset: Offset,
         /// The last epoch in the log.
         last_epoch: LeaderEpoch,
-        /// Everything below is on the disk.
+        /// All records below this offset are on the disk.
         flushed_offset: Offset,
         /// The log start that would survive a crash.
         log_start_offset: Offset,
@@ -115,9 +115,9 @@ pub enum FollowerEffect {
     /// Tell the leader which records this replica has.
     Ack {
         subscription: u32,
-        /// Everything below is written.
+        /// All records below this offset are written.
         written_offset: Offset,
-        /// Everything below is on the disk.
+        /// All records below this offset are on the disk.
         flushed_offset: Offset,
         /// The log start that would survive a crash.
         log_start_offset: Offset,
@@ -142,11 +142,11 @@ enum FollowerState {
     Subscribing,
     /// Records may arrive for the subscription with this number.
     Subscribed(u32),
-    /// The leader refused. The follower subscribes again at this time.
+    /// The leader rejected the subscription. The follower subscribes again at this time.
     Backoff(MonotonicTime),
     /// The disk is full. The follower checks it again at this time.
     DiskFull(MonotonicTime),
-    /// The leader refused this leader epoch. New metadata will bring a later one.
+    /// The leader rejected this leader epoch. New metadata will bring a later one.
     Fenced,
 }
 
@@ -172,7 +172,7 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// Starts to follow. The log is not truncated before the leader has answered.
+    /// Starts to follow. The log is not truncated before the leader has responded.
     pub fn new(
         leader: BrokerId,
         leader_epoch: LeaderEpoch,
@@ -205,7 +205,7 @@ impl Follower {
         self.leader_epoch
     }
 
-    /// Everything below is committed, as far as this replica knows and has it.
+    /// The offset below which this replica has the records and knows that they are committed.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
@@ -225,7 +225,7 @@ impl Follower {
         self.durability
     }
 
-    /// Applies a change of the metadata within the same leader epoch.
+    /// Applies a change of the topic's durability within the same leader epoch.
     pub fn set_durability(&mut self, durability: Durability) {
         self.durability = durability;
     }
@@ -247,7 +247,7 @@ impl Follower {
             }
             FollowerEvent::Data { subscription, previous_offset, previous_epoch, high_watermark, log_start_offset } => {
                 if self.is_current(subscription) {
-                    self.data((previous_offset, previous_epoch), high_watermark, log_start_offset, effects);
+                    self.data(previous_offset, previous_epoch, high_watermark, log_start_offset, effects);
                 }
             }
             FollowerEvent::Appended { log_end_offset, last_epoch } => {
@@ -298,7 +298,7 @@ impl Follower {
         self.check_invariants();
     }
 
-    /// Answers to earlier subscriptions may arrive late and are ignored.
+    /// Responses to earlier subscriptions may arrive late and are ignored.
     fn is_current(&self, subscription: u32) -> bool {
         self.state == FollowerState::Subscribed(subscription)
     }
@@ -317,8 +317,8 @@ impl Follower {
         self.state = FollowerState::Backoff(now + RETRY_DELAY);
     }
 
-    /// Tells the leader at once that the disk is full. Otherwise commits would wait for this
-    /// follower until it has lagged for too long.
+    /// Tells the leader immediately that the disk is full. Otherwise commits would wait for this follower until it has
+    /// lagged for too long.
     fn disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
         match self.state {
             FollowerState::Subscribed(subscription) => effects.push(FollowerEffect::ReportDiskFull { subscription }),
@@ -330,7 +330,8 @@ impl Follower {
 
     fn data(
         &mut self,
-        (previous_offset, previous_epoch): (Offset, LeaderEpoch),
+        previous_offset: Offset,
+        previous_epoch: LeaderEpoch,
         high_watermark: Offset,
         log_start_offset: Offset,
         effects: &mut Vec<FollowerEffect>,
@@ -390,8 +391,8 @@ impl Follower {
         }
     }
 
-    /// Deletes what the leader has deleted, as far as it is known to be committed here. Only
-    /// committed records are deleted; a log that lacks some of them is refused and restarted.
+    /// Deletes what the leader has deleted, as far as it is known to be committed here. Only committed records are
+    /// deleted; a log that lacks some of them is rejected and restarted.
     fn follow_log_start(&mut self, effects: &mut Vec<FollowerEffect>) {
         let to = self.leaders_log_start.min(self.high_watermark);
         if to > self.log.start {
@@ -444,7 +445,7 @@ impl Follower {
     fn truncated(&mut self, log: LogPosition, last_epoch: LeaderEpoch, last_record_epoch: LeaderEpoch) {
         self.log = log;
         self.leaders_log_start = 0;
-        // Unknown until the driver reports which log start would survive a crash.
+        // The durable log start offset is unknown until the driver reports it.
         self.durable_start = 0;
         self.last_epoch = last_epoch;
         self.last_record_epoch = last_record_epoch;

@@ -2,21 +2,20 @@
 
 use raftsman_types::Offset;
 
-/// How far the high watermark may rise, based on the replicas that count.
+/// How far the high watermark may rise, based on the offsets of the replicas that it waits for.
 ///
-/// `members` has one entry for each replica in the maximal ISR and for those about to join it: up
-/// to where its log counts, or `None` if it has not reported that in this leader's epoch and under
-/// its current broker epoch. One unknown member stops the high watermark, because a replica that
-/// may be elected must have everything below it.
+/// `members` has one entry for each replica in the maximal ISR and for those about to join it: the offset that the
+/// replica has acknowledged, or `None` if it has not reported that in this leader's epoch and under its current broker
+/// epoch. One unknown member stops the high watermark, because a replica that may be elected must have everything below
+/// it.
 pub fn candidate(members: impl IntoIterator<Item = Option<Offset>>) -> Option<Offset> {
     members.into_iter().try_fold(Offset::MAX, |least, offset| Some(least.min(offset?))).filter(|&o| o < Offset::MAX)
 }
 
 /// The new high watermark.
 ///
-/// It stays at `current` while too few replicas are in sync (KIP-966), and until it can reach the
-/// start of a new leader's epoch. Below that offset the leader does not know what its predecessors
-/// committed.
+/// The high watermark stays at `current` while too few replicas are in sync (KIP-966), and until it can reach the start
+/// of a new leader's epoch. Below that offset the leader does not know what its predecessors committed.
 pub fn advance(current: Offset, candidate: Option<Offset>, epoch_start: Offset, enough_in_sync: bool) -> Offset {
     match candidate {
         Some(to) if enough_in_sync && to > current && to >= epoch_start => to,

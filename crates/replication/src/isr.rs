@@ -15,8 +15,8 @@ pub struct Isr {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingProposal {
     pub proposed: Vec<BrokerId>,
-    /// When to send the proposal again. `None` while an answer is expected, or if only the metadata
-    /// can show the result.
+    /// When to send the proposal again. `None` while a response is expected, or if only the metadata can show the
+    /// result.
     pub resend_at: Option<MonotonicTime>,
     /// When the outcome of the proposal last became unknown.
     pub unknown_at: Option<MonotonicTime>,
@@ -36,7 +36,6 @@ impl Isr {
         self.partition_epoch
     }
 
-    /// The proposal that is under way.
     pub fn pending(&self) -> Option<&PendingProposal> {
         self.pending.as_ref()
     }
@@ -55,7 +54,7 @@ impl Isr {
     /// Records a new proposal.
     ///
     /// # Panics
-    /// If one is under way already.
+    /// If a proposal is already pending.
     pub fn propose(&mut self, proposed: Vec<BrokerId>) {
         assert!(self.pending.is_none(), "one ISR change at a time: {:?} is under way", self.pending);
         self.pending = Some(PendingProposal { proposed, resend_at: None, unknown_at: None });

@@ -3,9 +3,9 @@ use raftsman_types::Offset;
 /// When a record counts as stored on a replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Durability {
-    /// When the kernel has it, as in Kafka.
+    /// The record has been written to the kernel, as in Kafka.
     Written,
-    /// When it is on the disk.
+    /// The record has been flushed to disk.
     #[default]
     Flushed,
 }
@@ -15,7 +15,7 @@ pub enum Durability {
 pub struct LogPosition {
     pub start: Offset,
     pub end: Offset,
-    /// Everything below is on the disk.
+    /// All records below this offset are on the disk.
     pub flushed: Offset,
 }
 

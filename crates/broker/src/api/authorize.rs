@@ -8,7 +8,7 @@ use raftsman_types::ErrorCode;
 
 use super::{CloseReason, Context, Node};
 
-/// A request that names one resource, so that the registry can refuse it before its handler runs.
+/// A request that names one resource, so that the registry can deny it before its handler runs.
 pub(super) trait Rejectable: Request {
     fn resource(&self) -> Resource<'_>;
     fn rejection(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;
@@ -50,27 +50,26 @@ impl<S: Node> Context<S> {
         &self.state.config().authorizer
     }
 
-    /// Whether the caller has the right. A refusal is logged.
+    /// Whether the caller has the permission. A denial is logged.
     pub fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource.resource_type());
         self.judged(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource))
     }
 
-    /// Whether the caller has a right that it has not asked for, as for the items of a list.
-    /// Nothing is logged.
+    /// Like `is_authorized`, but logs no denial. Used for implicit checks, such as filtering a list.
     pub fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource.resource_type());
         self.judged(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
     }
 
-    /// Whether the caller has one of two rights. A refusal is logged for the second.
+    /// Whether the caller has one of two permissions. A denial is logged for the second.
     pub fn is_authorized_by_either(&self, first: (Operation, Resource<'_>), second: (Operation, Resource<'_>)) -> bool {
         self.assert_stated(first.0, first.1.resource_type());
         self.assert_stated(second.0, second.1.resource_type());
         self.judged(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
     }
 
-    /// Whether the caller has the right on some resource of the type. A refusal is logged.
+    /// Whether the caller has the permission on some resource of the type. A denial is logged.
     pub fn is_authorized_for_any(&self, operation: Operation, resource_type: ResourceType) -> bool {
         self.assert_stated(operation, resource_type);
         self.judged(|authorizer, image| authorizer.is_authorized_for_any(image, &self.caller, operation, resource_type))
@@ -90,7 +89,7 @@ impl<S: Node> Context<S> {
         self.authorizer().authorized_operations(&self.state.metadata().load(), &self.caller, resource)
     }
 
-    /// A node without an authorizer does not even load the image.
+    /// Runs an authorization check. Without an authorizer, allows the operation without loading the image.
     fn judged(&self, judge: impl FnOnce(&Authorizer, &MetadataImage) -> bool) -> bool {
         !self.authorizer().is_configured() || judge(self.authorizer(), &self.state.metadata().load())
     }

@@ -6,9 +6,8 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use crate::api::Context;
 use raftsman_replica::ReplicaManager;
 
-/// The cluster as a client should see it: with the addresses of the listener that it uses, and
-/// without leaders on this broker that may have been replaced. Clients must not be sent back to
-/// those.
+/// The cluster as shown to a client, with the addresses of the client's listener. Omits leaderships that this broker
+/// may have lost, so that clients are not sent back to a stale leader.
 pub(crate) struct ClusterView<'a> {
     image: &'a MetadataImage,
     listener: Arc<str>,
@@ -18,7 +17,7 @@ pub(crate) struct ClusterView<'a> {
     in_contact: bool,
 }
 
-/// The leader that a client is told, or the error if there is none.
+/// The leader to report to a client, or the error if there is none.
 pub(crate) struct VisibleLeader {
     pub(crate) error: ErrorCode,
     pub(crate) id: BrokerId,
@@ -47,9 +46,8 @@ impl<'a> ClusterView<'a> {
         fenced.filter_map(|broker| Some((&**broker, broker.listener(&self.listener)?)))
     }
 
-    /// The broker to which clients should send changes of the metadata. If the active controller is
-    /// on a broker, it is that one, so that tools show it. Otherwise it is this broker if it can
-    /// forward requests, or any other.
+    /// The broker that clients should send admin requests to. In order of preference: the broker on the active
+    /// controller's node (so that tools show it), this broker if it can forward requests, or any other broker.
     pub(crate) fn controller(&self) -> BrokerId {
         let can_forward = |id: &BrokerId| self.in_contact || *id != self.this_broker;
         let able: Vec<BrokerId> = self.brokers().map(|(broker, _)| broker.id).filter(can_forward).collect();

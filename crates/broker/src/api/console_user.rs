@@ -1,11 +1,10 @@
-//! Impersonation: lets the console send requests with its user's permissions. The HTTP proxy does
-//! the same, with its own client id and list of allowed APIs.
+//! Impersonation: lets the console send requests with its user's permissions. The REST proxy does the same, with its
+//! own client id and list of allowed APIs.
 //!
-//! The console connects as a node, because it has neither its user's key nor, after the login, the
-//! password. Its client id names the user, and has its broker's incarnation id, which no client is
-//! told. Brokers trust the name only with that id, from principals that may act as a node, and for
-//! the requests that the console sends: clients often share the inter-broker listener. Handlers,
-//! logs and metrics see only [`CLIENT_ID`].
+//! The console connects as a node, because it has neither its user's key nor, after authentication, the password. The
+//! console's client id names the user, and includes its broker's incarnation id, which no client is told. Brokers trust
+//! the name only with that id, from principals that may act as a node, and for the requests that the console sends:
+//! clients often share the inter-broker listener. Handlers, logs and metrics see only [`CLIENT_ID`].
 //!
 //! A broker that does not authenticate uses its client id to distinguish itself from other
 //! anonymous clients, whose ACLs would otherwise apply to it.
@@ -22,7 +21,7 @@ use crate::peers::is_of_broker;
 /// The client id of the console, also for quotas.
 pub(super) const CLIENT_ID: &str = "raftsman-console";
 
-/// All that the console sends.
+/// The APIs that the console may use on behalf of a user.
 const REQUESTS: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::Metadata,
@@ -62,7 +61,7 @@ const REQUESTS: &[ApiKey] = &[
 
 const PROXY_CLIENT_ID: &str = "raftsman-http-proxy";
 
-/// All that the HTTP proxy sends.
+/// The APIs that the REST proxy may use on behalf of a user.
 const PROXY_REQUESTS: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::Metadata,
@@ -82,7 +81,7 @@ const PROXY_REQUESTS: &[ApiKey] = &[
     ApiKey::OffsetCommit,
 ];
 
-/// The client id with which the HTTP proxy acts for this caller.
+/// The client id with which the REST proxy acts for this caller.
 pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
     naming(PROXY_CLIENT_ID, incarnation, user)
 }
@@ -91,7 +90,7 @@ fn naming(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String 
     format!("{client_id};{};{};{}", incarnation.0, user.host(), user.principal)
 }
 
-/// The client id with which the console acts for this caller, or for nobody.
+/// The console's client id, which names the impersonated user if there is one.
 pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> String {
     match user {
         Some(user) => naming(CLIENT_ID, incarnation, user),
@@ -99,7 +98,7 @@ pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> S
     }
 }
 
-/// The caller whose rights apply to a request.
+/// The caller whose permissions apply to a request.
 ///
 /// # Errors
 /// The client id names a user, and the connection is not that of a broker, or the request is none of

@@ -23,14 +23,14 @@ use raftsman_replica::ReplicaManager;
 /// controller.
 pub struct Context<S = BrokerState> {
     pub caller: Caller,
-    /// The rights that the API's line in the registry states.
+    /// The permissions that the API's registry entry declares.
     pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
-    /// The name and version of the client's software, if it has said so.
+    /// The name and version of the client's software, if the client sent them in ApiVersions.
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     /// The connection's produce requests.
     pub produced: Arc<ProduceHistory>,
-    /// The connection's sessions of share groups.
+    /// The connection's share sessions.
     pub share: Arc<ShareConnection>,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,

@@ -20,13 +20,13 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a topic that could not be created is asked for again.
 const RETRY: Duration = Duration::from_millis(250);
 
-/// A topic of a coordinator, and what has to be set for it.
+/// A coordinator's internal topic.
 struct InternalTopic {
     name: &'static str,
     replication_factor: i16,
     /// The setting of the replication factor.
     setting: Setting<i16>,
-    /// What is unavailable without the topic, for the log.
+    /// The feature that is unavailable without the topic, for log messages.
     keeps: &'static str,
 }
 
@@ -86,11 +86,13 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
     if exists(&ctx.state.metadata.load()) {
         return;
     }
-    let (asked_at, mut images) = (Instant::now(), ctx.state.metadata.subscribe());
-    // Clients ask all at once when a cluster starts: one creates, the others find the topic there.
+    let asked_at = Instant::now();
+    let mut images = ctx.state.metadata.subscribe();
+    // Many clients ask concurrently when a cluster starts. The lock lets one request create the topic while the rest
+    // wait.
     let mut last_complaint = creation.lock().await;
     while !exists(&ctx.state.metadata.load()) {
-        // As in KRaft, a broker that is down right now still gets replicas.
+        // As in KRaft, a broker that is currently down still gets replicas.
         let registered = ctx.state.metadata.load().brokers.len();
         let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
         if has_brokers && asked_at.elapsed() < WAIT_TIMEOUT {
@@ -109,7 +111,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
             }
             return;
         }
-        // Another broker may have created it.
+        // The backoff ends early if the topic appears, because another broker may create it.
         let _ = tokio::time::timeout(RETRY, images.wait_for(exists)).await;
     }
 }

@@ -14,8 +14,8 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::{Context, Node};
 
-/// The longest time that a refusal is delayed. It usually takes milliseconds until requests see the
-/// same metadata as the replicas.
+/// The longest time that a rejection is delayed. It usually takes milliseconds until requests see the same metadata as
+/// the replicas.
 fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     match rejection {
         ErrorCode::UnknownTopicOrPartition => Some(Duration::from_secs(5)),
@@ -24,14 +24,15 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     }
 }
 
-/// How long a description waits for a new topic. Applying metadata takes longest when a broker has
+/// How long a Metadata or describe request waits for a new topic. Applying metadata takes longest when a broker has
 /// just stopped and this one takes over hundreds of partitions.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Waits until requests see the topics, and their partitions, as this broker has received them. A
 /// client that has just created them through another broker would not find them otherwise.
 pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option<Str>, TopicId)]) {
-    let (seen, received) = (ctx.state.metadata().load(), ctx.state.metadata().received());
+    let seen = ctx.state.metadata().load();
+    let received = ctx.state.metadata().received();
     let topic = |image: &MetadataImage, (name, id): &(Option<Str>, TopicId)| {
         let topic = if let Some(name) = name { image.topic_by_name(name) } else { image.topic(*id) };
         topic.map(|topic| (topic.id, topic.partitions.len()))
@@ -41,7 +42,7 @@ pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option
     }
 }
 
-/// Delays an answer with these outcomes until the metadata agrees with them.
+/// Delays a response with these error codes until requests see the metadata that the replicas have applied.
 pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item = ErrorCode>) {
     let Some(max_wait) = outcomes.filter_map(max_wait).max() else { return };
     let version = ctx.state.replicas.metadata_version();

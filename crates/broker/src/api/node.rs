@@ -9,7 +9,7 @@ use crate::metrics::RequestMetrics;
 /// What a node's broker and its controller have in common. Handlers that need only this can serve
 /// both.
 pub trait Node {
-    /// Whether clients have connected to a controller.
+    /// Whether this is a controller's listener.
     fn is_controller(&self) -> bool {
         false
     }
@@ -21,6 +21,6 @@ pub trait Node {
     fn cluster_id(&self) -> Option<Arc<str>>;
     /// The APIs that this listener serves, with their lowest and highest versions.
     fn apis(&self) -> Vec<(ApiKey, i16, i16)>;
-    /// Counts the requests that this listener answers.
+    /// Counts the requests that this listener serves.
     fn requests(&self) -> &RequestMetrics;
 }

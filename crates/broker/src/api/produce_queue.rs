@@ -11,20 +11,20 @@ use crate::schemas::validation::KnownSchemas;
 /// What a connection remembers of its produce requests.
 #[derive(Default)]
 pub struct ProduceHistory {
-    /// The refused batches of idempotent producers, which they will send again.
+    /// The rejected batches of idempotent producers, which they will send again.
     pub rejected_batches: Mutex<RejectedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,
-    /// The last transactional id of which a coordinator has confirmed the producer id.
+    /// The transactional id and producer id that a coordinator last confirmed as belonging together.
     pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
     pub known_schemas: Mutex<KnownSchemas>,
-    /// When a request last gave up waiting for the schema registry, and what it was told.
+    /// When a request last gave up waiting for the schema registry, and the error message that it returned.
     pub registry_failure: Mutex<Option<(Instant, String)>>,
 }
 
-/// Produce requests append as soon as they begin, which is in order. A request that has to ask a
-/// transaction's coordinator first, waits for a check of its schemas, or yields, holds up those
-/// behind it: their sequence numbers would leave a gap.
+/// Keeps a connection's appends in request order. Most requests append immediately. A request that waits for a
+/// transaction coordinator or a schema check, or that yields, blocks later requests, which would otherwise arrive at
+/// the log with a gap in their sequence numbers.
 #[derive(Default)]
 pub struct ProduceQueue {
     length: AtomicUsize,
@@ -37,7 +37,7 @@ pub struct AppendTurn<'a> {
     _place: QueueSlot<'a>,
 }
 
-/// A place in the queue. A request that is dropped with its connection gives it up.
+/// A place in the queue, released on drop so that a cancelled request frees it too.
 struct QueueSlot<'a>(&'a AtomicUsize);
 
 impl ProduceQueue {
@@ -50,7 +50,8 @@ impl ProduceQueue {
     pub async fn turn(&self) -> AppendTurn<'_> {
         self.length.fetch_add(1, Ordering::AcqRel);
         let place = QueueSlot(&self.length);
-        // A task whose budget is used up would yield before it has its place in the lock's queue.
+        // Without `unconstrained`, a task that has used up its tokio budget would yield before it joins the lock's
+        // queue.
         AppendTurn { _turn: tokio::task::unconstrained(self.turn.lock()).await, _place: place }
     }
 }

@@ -36,7 +36,7 @@ pub struct Api<S: 'static = BrokerState> {
     pub max_version: i16,
     /// Whether a request may start before earlier ones of this API on the connection are complete.
     pub(super) overlaps: bool,
-    /// The rights that are checked on this node, by the registry or the handler.
+    /// The permissions that are checked on this node, by the registry or the handler.
     pub(super) permissions: &'static [Right],
     pub(super) begin: fn(Arc<Context<S>>, Call) -> ResponseFuture,
 }
@@ -50,17 +50,16 @@ pub(super) struct Call {
     pub(super) correlation_id: i32,
 }
 
-/// Declares a line of the table. `overlapping` requests may run at the same time on a connection.
-/// A panic in a `reading` request ends only its connection, so its handler must change no
-/// replicated state. Other handlers contain the parts that only read: see `Machine::only_reads`
-/// for those that ask a coordinator.
+/// Declares a line of the table. `overlapping` requests may run at the same time on a connection. A panic in a
+/// `reading` request ends only its connection, so its handler must change no replicated state. Other handlers catch
+/// panics only in their read-only parts: see `Machine::only_reads` for those that ask a coordinator.
 ///
-/// Every line states the rights that its request needs:
-/// - `needs Read Group`: the registry checks this right on the resource that the request names
+/// Every line states the permissions that its request needs:
+/// - `needs Read Group`: the registry checks this permission on the resource that the request names
 ///   ([`Rejectable`]), and calls the handler only if the caller has it.
 /// - `asks [Read Topic, ..]`: the handler checks these, because they depend on the request's items
-///   or come after another check. Debug builds panic if it asks for another right, and a test fails
-///   unless `tests::rejections` shows a refusal for each.
+///   or come after another check. Debug builds panic if it asks for another permission, and a test fails
+///   unless `tests::rejections` shows a denial for each.
 /// - `open`: none.
 /// - `forwarded`: the active controller checks those in its own table, `decide/admin/mod.rs`.
 ///   It does so as well for what a handler forwards.
@@ -103,7 +102,7 @@ macro_rules! api {
 
 pub(super) use api;
 
-/// Answers a request that only reads.
+/// Wraps a read-only request, so that a panic closes only its connection.
 pub(super) fn reading(response: ResponseFuture) -> ResponseFuture {
     Box::pin(async { contain_future("a request that only reads", response).await? })
 }
@@ -222,7 +221,8 @@ impl Node for BrokerState {
     }
 
     fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
-        // Clients of both group protocols choose the new one if it is offered.
+        // A disabled group protocol is not advertised, because clients choose the newer protocol whenever it is
+        // offered.
         let has_consumer_groups = groups::serves_consumer_groups(self);
         let has_share_groups = share::serves_share_groups(self);
         let has_streams_groups = groups::serves_streams_groups(self);
@@ -264,14 +264,15 @@ pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, Cl
 }
 
 impl Call {
-    /// Decodes the request, calls its handler, and encodes the answer. In every version the answer
-    /// leaves at once, with the longest pause that a quota asks for (KIP-219).
+    /// Decodes the request, calls its handler, and encodes the response. In every version the response is sent
+    /// immediately, with the longest throttle time of all quotas (KIP-219).
     pub(super) async fn serve<S: Node, R: Request, A: Into<HandlerResponse<R::Response>>>(
         mut self,
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, CloseReason>,
     ) -> Result<Reply, CloseReason> {
-        let (body, version) = (self.take_body(), self.version);
+        let body = self.take_body();
+        let version = self.version;
         let handling = pin!(async { Ok(handle(&context, decode(body, version)?, version).await?.into().untyped()) });
         self.complete(R::KEY, &context.quotas, context.state.requests(), handling).await
     }
@@ -297,7 +298,7 @@ impl Call {
         Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle, memory })
     }
 
-    /// Serves a request if its caller has this right on the resource that it names.
+    /// Serves a request if its caller has this permission on the resource that it names.
     pub(super) fn serve_if<S: Node, R: Rejectable, A: Into<HandlerResponse<R::Response>>>(
         self,
         operation: Operation,
@@ -424,7 +425,7 @@ impl ClientConnection {
         let response = (api.begin)(context, call);
         Ok(match self.state.replicas.listening() {
             None => Dispatched { response, overlaps: api.overlaps },
-            // In order, so that later requests wait as well.
+            // A delayed request may not overlap, so that later requests of the connection wait behind it.
             Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
         })
     }
@@ -439,17 +440,17 @@ impl ConnectionDispatcher for ClientConnection {
         self.prepare(frame, caller, true)
     }
 
-    /// Without quotas. Otherwise an unauthenticated client could use up those of any client id and fill the table
-    /// of meters, and all logins would share the quota of `ANONYMOUS`.
+    /// Applies no quotas. Otherwise an unauthenticated client could use up the quotas of any client id and fill the
+    /// table of meters, and all authentications would share the quota of `ANONYMOUS`.
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }
 }
 
-/// A request in an unsupported version ends the connection. Only ApiVersions gets an answer, in
-/// version 0 (KIP-511).
+/// A request in an unsupported version ends the connection. Only ApiVersions gets a response, in version 0 (KIP-511).
 pub(super) fn reject_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, CloseReason> {
-    let (key, version) = (api.key, header.api_version);
+    let key = api.key;
+    let version = header.api_version;
     let (min, max) = (api.min_version, api.max_version);
     if key != ApiKey::ApiVersions {
         return Err(CloseReason::because(format!("{key} version {version} is not served, {min} to {max} are")));

@@ -3,8 +3,7 @@ use std::time::Duration;
 use raftsman_net::Reservation;
 use raftsman_protocol::{AnyMessage, Message};
 
-/// A handler's answer. Most handlers never throttle and return just the response, which converts
-/// into this.
+/// A handler's result. Most handlers never throttle and return just the response, which converts into this.
 pub struct HandlerResponse<R> {
     /// `None` if the client expects no response, as for a produce request with acks=0.
     pub response: Option<R>,

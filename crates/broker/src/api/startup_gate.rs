@@ -14,10 +14,10 @@ use raftsman_types::ErrorCode;
 use super::CloseReason;
 use super::registry::Call;
 
-/// Answers a request without the cluster's metadata.
+/// Rejects a request that arrives before this broker has the cluster's metadata.
 ///
 /// # Errors
-/// The connection ends.
+/// The request is not a Metadata request for named topics, so the connection is closed.
 pub(super) fn reject(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
     let not_yet = || CloseReason::because("this broker has not joined its cluster yet; its log says what it waits for");
     if key != ApiKey::Metadata {

@@ -29,10 +29,10 @@ const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Health {
     pub node_id: BrokerId,
     pub cluster_id: Option<Arc<str>>,
-    /// The epoch of its registration; `BrokerEpoch::NONE` before the first.
+    /// The epoch of the broker's registration; `BrokerEpoch::NONE` before the first.
     pub broker_epoch: BrokerEpoch,
     pub unfenced: bool,
-    /// Whether the active controller answered within a session.
+    /// Whether the active controller responded within the session timeout.
     pub in_contact: bool,
     pub metadata_version: u64,
     /// Why the broker can never be part of the cluster. The process should report this and exit.
@@ -67,7 +67,7 @@ impl BrokerHandle {
         &self.state
     }
 
-    /// The connections of its listeners; `None` after a shutdown.
+    /// The metrics of the broker's connections; `None` after shutdown.
     pub fn network(&self) -> Option<Arc<NetworkMetrics>> {
         self.parts.as_ref().map(|parts| parts.threads.metrics().clone())
     }
@@ -75,9 +75,10 @@ impl BrokerHandle {
     /// Waits until the broker accepts connections.
     ///
     /// # Errors
-    /// Why it never will.
+    /// The broker failed or was stopped before it became ready.
     pub async fn wait_ready(&self) -> Result<(), String> {
-        let (mut ready, mut statuses) = (self.ready.clone(), self.state.broker_status.status_changes());
+        let mut ready = self.ready.clone();
+        let mut statuses = self.state.broker_status.status_changes();
         tokio::select! {
             opened = ready.wait_for(|ready| *ready) => {
                 opened.map(|_| ()).map_err(|_| "the broker was stopped".to_owned())
@@ -127,10 +128,10 @@ impl BrokerHandle {
         }
     }
 
-    /// Applies other limits of connections, and another number of network threads, from the next connection on.
+    /// Applies new connection limits and a new number of network threads to future connections.
     ///
     /// # Errors
-    /// The system gives no more threads.
+    /// A thread cannot be spawned.
     pub fn reconfigure(&self, network: &NetworkConfig) -> io::Result<()> {
         self.parts.as_ref().map_or(Ok(()), |parts| parts.threads.reconfigure(network))
     }
@@ -148,7 +149,8 @@ impl BrokerHandle {
             if let Ok(stopped) = tokio::time::timeout(DISK_CHECK_INTERVAL, &mut stopping).await {
                 break stopped;
             }
-            // The heartbeats have ended. Without their check, a hung directory would never fail.
+            // Heartbeats normally trigger the disk check, but have stopped. Without it, a hung directory would never be
+            // marked as failed.
             self.state.replicas.check_disks();
         };
         match stopped {
@@ -167,9 +169,11 @@ impl BrokerHandle {
             return;
         }
         // With acks=1 the next leaders may not have the last records yet.
-        let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_TIMEOUT);
+        let replicas = &self.state.replicas;
+        let until = Instant::now() + COMMIT_TIMEOUT;
         join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
-        // The controller records the generations with the shutdown. A stalled disk must not delay it.
+        // The controller records the log directories' generations at shutdown. The timeout keeps a stalled disk from
+        // delaying the shutdown.
         let replicas = replicas.clone();
         let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
         if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {
@@ -203,7 +207,7 @@ impl BrokerHandle {
 impl Drop for BrokerHandle {
     fn drop(&mut self) {
         let Some(parts) = self.parts.take() else { return };
-        // A runtime must not be dropped within another one, and this may be such a context.
+        // The broker stops on a new thread, because its runtimes must not be dropped in an async context.
         if std::thread::spawn(move || parts.stop()).join().is_err() {
             tracing::error!("the broker did not shut down cleanly");
         }

@@ -40,9 +40,9 @@ pub enum StartError {
 pub struct Broker;
 
 impl Broker {
-    /// Starts a broker on these sockets. Returns once its logs are open, so it blocks while they
-    /// are recovered. The broker then joins the cluster by itself, and accepts connections when the
-    /// controller has unfenced it: see [`BrokerHandle::wait_ready`].
+    /// Starts a broker on these sockets. Returns once its logs are open, so it blocks while they are recovered. The
+    /// broker then joins the cluster automatically, and accepts connections when the controller has unfenced it: see
+    /// [`BrokerHandle::wait_ready`].
     ///
     /// # Errors
     /// [`StartError`]. Nothing is left running.

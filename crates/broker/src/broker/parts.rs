@@ -14,7 +14,7 @@ const LAST_TASKS: Duration = Duration::from_secs(1);
 pub(super) struct Parts {
     pub(super) state: Arc<BrokerState>,
     pub(super) threads: Arc<NetworkThreads>,
-    /// Owns the listening sockets.
+    /// The task that accepts connections and owns the listening sockets.
     pub(super) opening: tokio::task::JoinHandle<()>,
     pub(super) lifecycle: Runtime,
     pub(super) background: Runtime,
@@ -25,7 +25,7 @@ impl Parts {
     /// Stops everything. Returns whether the logs were closed cleanly. Blocks, and must not be
     /// called within a runtime.
     pub(super) fn stop(self) -> bool {
-        // The sockets close first, so that peers and the controller notice at once.
+        // The sockets close first, so that peers and the controller notice immediately.
         self.opening.abort();
         self.threads.stop();
         // This ends the session and the metadata stream, and then the publisher.

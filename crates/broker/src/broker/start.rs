@@ -43,10 +43,10 @@ const MAX_BACKGROUND_THREADS: usize = 4;
 /// or a group's log.
 const MAX_DISK_READERS: usize = 32;
 
-/// Opens and thereby locks the configured log directories. Unusable ones are left out, unless all
-/// are.
+/// Opens and thereby locks the configured log directories. Skips unusable directories, and fails if none is usable.
 pub(super) fn open_directories(config: &BrokerConfig) -> Result<Vec<LogDirectory>, StartError> {
-    let (mut opened, mut failed) = (Vec::new(), None);
+    let mut opened = Vec::new();
+    let mut failed = None;
     for path in &config.log_dirs {
         match LogDirectory::open(Arc::new(RealFs::new()), path.clone()) {
             Ok(directory) => opened.push(directory),
@@ -65,6 +65,7 @@ pub(super) fn open_directories(config: &BrokerConfig) -> Result<Vec<LogDirectory
     }
 }
 
+// tidy: long because it creates the parts of a broker in the order of their dependencies
 pub(super) fn start(
     mut config: BrokerConfig,
     directories: Vec<LogDirectory>,
@@ -77,20 +78,24 @@ pub(super) fn start(
     let available = std::thread::available_parallelism().map_or(1, usize::from);
     let usual_threads = available.div_ceil(2).min(MAX_BACKGROUND_THREADS);
     let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
-    let (incarnation, metadata) = (IncarnationId(Uuid::from_random(rand::random())), MetadataCache::default());
+    let incarnation = IncarnationId(Uuid::from_random(rand::random()));
+    let metadata = MetadataCache::default();
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
-    let (deletion, config) = (Deletion::open(&mut config, &broker_status, &metadata), Arc::new(config));
-    let (endpoints, security) = (config.controller_endpoints.clone(), config.controller_security.clone());
+    let deletion = Deletion::open(&mut config, &broker_status, &metadata);
+    let config = Arc::new(config);
+    let endpoints = config.controller_endpoints.clone();
+    let security = config.controller_security.clone();
     let controller = ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security);
     let replicas = open_replicas(&config, directories, &controller, &deletion, background.handle())?;
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
-    let (peers, tokio) =
-        (Peers::new(config.node_id, config.inter_broker_security.clone()), background.handle().clone());
+    let peers = Peers::new(config.node_id, config.inter_broker_security.clone());
+    let tokio = background.handle().clone();
     let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
     let coordinator =
         CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), share_states.clone(), tokio.clone());
     let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
-    let (groups, ids) = (coordinator.clone(), producer_ids.source());
+    let groups = coordinator.clone();
+    let ids = producer_ids.source();
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
@@ -204,7 +209,8 @@ fn acceptors(
 ) -> Result<(Bound, Vec<impl Future<Output = ()> + Send + use<>>), StartError> {
     let replication = state.replicas.service().server(state.config.authorizer.clone());
     let services = BoxCloneSyncService::new(Routes::new(replication).add_service(state.schemas.server()).prepare());
-    let (mut addresses, mut acceptors) = (Bound::new(), Vec::new());
+    let mut addresses = Bound::new();
+    let mut acceptors = Vec::new();
     for bound in listeners {
         addresses.push((bound.name.clone(), bound.listener.local_addr()?));
         let grpc = (bound.name == state.config.inter_broker_listener).then(|| services.clone());
@@ -228,7 +234,8 @@ fn acceptors(
 /// created before its start. Must be called within a runtime.
 pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
-    let (mut images, broker_status) = (state.metadata.subscribe(), state.broker_status.clone());
+    let mut images = state.metadata.subscribe();
+    let broker_status = state.broker_status.clone();
     tokio::spawn(boxed(async move {
         if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_ok() {
             set_current.send_replace(true);
@@ -343,7 +350,7 @@ fn registration(state: &BrokerState) -> Registration {
     }
 }
 
-/// Passes on changes to the replicas.
+/// Passes session events and metadata changes to the replicas.
 struct Replicas(Arc<BrokerState>);
 
 impl SessionObserver for Replicas {
@@ -403,7 +410,7 @@ impl MetadataSubscriber for Replicas {
     }
 }
 
-/// Passes on changes to the coordinators, after the replicas whose partitions they read.
+/// Publishes metadata changes to the coordinators. Runs after `Replicas`, because coordinators read from the replicas.
 struct Coordinators(Arc<BrokerState>);
 
 impl MetadataSubscriber for Coordinators {

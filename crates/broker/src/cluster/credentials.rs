@@ -14,7 +14,7 @@ pub struct MetadataCredentials {
 }
 
 impl MetadataCredentials {
-    /// Without a key, no token is found. Neither is one that was issued under another key.
+    /// Only delegation tokens issued under `token_key` are found, and none if there is no key.
     pub fn new(metadata: MetadataCache, token_key: Option<TokenKey>) -> MetadataCredentials {
         MetadataCredentials { metadata, token_key }
     }
@@ -37,8 +37,8 @@ impl Credentials for MetadataCredentials {
     }
 }
 
-/// The lowest directory id of the first broker. It is random and outlasts restarts and failed disks.
-/// Only DescribeQuorum shows it, which needs the same right as listing the users.
+/// Uses the lowest directory id of the first broker as the secret, because it is random and survives restarts and disk
+/// failures. Only DescribeQuorum reveals it, and requires the same permission as listing the users.
 fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
     let broker = image.brokers.values().next()?;
     broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()

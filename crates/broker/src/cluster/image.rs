@@ -17,7 +17,7 @@ pub struct MetadataCache {
     publishing: Arc<Mutex<()>>,
     /// When each broker that is fenced now was lost.
     lost_at: Arc<Mutex<HashMap<BrokerId, Instant>>>,
-    /// The images that this broker receives. It applies them before requests see them.
+    /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
 }
 
@@ -39,7 +39,7 @@ impl MetadataCache {
         }
     }
 
-    /// The current image. Load it once per request, so that the answer is consistent.
+    /// The current image. Load it once per request, so that the response is consistent.
     pub fn load(&self) -> Arc<MetadataImage> {
         self.image.borrow().clone()
     }
@@ -78,8 +78,8 @@ impl MetadataCache {
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
         let mut other = image;
-        // Under the image's lock, so that a reader of the new number loads the new image. The old
-        // one is dropped after the lock is released.
+        // The quota generation is updated under the image's lock, so that a reader of the new generation loads the new
+        // image. The old image is dropped after the lock is released.
         self.image.send_modify(|shown| {
             std::mem::swap(shown, &mut other);
             self.quota_generation.store(quota_generation(shown), Ordering::Release);

@@ -33,7 +33,7 @@ fn output_of(program: &str, arguments: &[&str]) -> io::Result<String> {
 mod tests {
     use super::*;
 
-    /// An error message would be the same after a reboot, and so would hide it.
+    /// An error message would be the same after a reboot, and so would hide the reboot if it were used as the id.
     #[test]
     fn only_a_successful_command_provides_the_portable_boot_id() {
         assert_eq!(output_of("sh", &["-c", "echo id; echo warning >&2"]).unwrap(), "id\n");

@@ -28,8 +28,8 @@ impl Publisher {
     /// Publishes images until the sender is gone. This has its own thread, because opening and
     /// closing logs may take long. Images that arrive meanwhile are applied in one step.
     ///
-    /// The first image is one with this process's registration. Earlier ones have settings, users and
-    /// ACLs that may have been replaced long ago.
+    /// Publishing starts with the first image that has this process's registration. Earlier images have settings, users
+    /// and ACLs that may have been replaced long ago.
     pub(crate) async fn run(self, broker_status: Arc<BrokerStatus>, mut images: watch::Receiver<Arc<MetadataImage>>) {
         if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_err() {
             return;

@@ -15,29 +15,29 @@ pub(crate) struct Registration {
     /// The listener for other brokers.
     pub(crate) inter_broker_listener: Arc<str>,
     pub(crate) rack: Option<Arc<str>>,
-    /// The ids of the log directories that were online when it started.
+    /// The ids of the log directories that were online at startup.
     pub(crate) directories: Vec<DirectoryId>,
-    /// The number of directories that were offline when it started.
+    /// The number of directories that were offline at startup.
     pub(crate) offline_directories: usize,
     pub(crate) boot_id: String,
     /// The epoch in the clean-shutdown marker; `BrokerEpoch::NONE` after an unclean stop.
     pub(crate) clean_shutdown_epoch: BrokerEpoch,
-    /// `min.insync.replicas` of its file.
+    /// `min.insync.replicas` from `server.properties`.
     pub(crate) min_insync_replicas: i32,
-    /// Replicas found damaged below their recovery point.
+    /// Replicas found corrupt below their recovery point.
     pub(crate) corrupt: Vec<TopicIdPartition>,
-    /// Its `log.durability`.
+    /// `log.durability`.
     pub(crate) durability: Durability,
-    /// Whether its file cordons all its log directories.
+    /// Whether `server.properties` cordons all log directories.
     pub(crate) is_cordoned: bool,
-    /// Each with its lowest and highest level.
+    /// The supported features, each with its lowest and highest level.
     pub(crate) features: Vec<(&'static str, i16, i16)>,
 }
 
 impl Registration {
-    /// The request. If a process registers again, it was not down in between, so its last epoch
-    /// serves as proof of a clean stop. `missing` contains the replicas that the metadata lists but
-    /// the broker does not have.
+    /// Builds the registration request. If a process registers again, it was not down in between, so its last epoch
+    /// serves as proof of a clean shutdown. `missing` contains the replicas that the metadata lists but the broker does
+    /// not have.
     pub(super) fn request(
         &self,
         broker_status: &BrokerStatus,
@@ -72,8 +72,7 @@ impl Registration {
             boot_id: self.boot_id.clone(),
             clean_shutdown_epoch: if again { last_epoch.0 } else { self.clean_shutdown_epoch.0 },
             min_insync_replicas: self.min_insync_replicas,
-            // The controller has already been told about damaged replicas, and they may have been
-            // repaired since.
+            // The controller has already been told about corrupt replicas, and they may have been repaired since.
             corrupt: if again { all(&missing.gone) } else { self.corrupt.iter().map(|at| (*at).into()).collect() },
             missing: all(&missing.unconfirmed),
             durability: pb::Durability::from(self.durability).into(),

@@ -12,10 +12,10 @@ use super::{ControllerClient, MetadataCache};
 
 const DISK_INTERVAL: Duration = Duration::from_millis(250);
 const BUCKET_INTERVAL: Duration = Duration::from_secs(2);
-/// The most replicas of one report.
+/// The maximum number of replicas in one report.
 const REPLICAS_AT_ONCE: usize = 10_000;
 
-/// Returns when the metadata is gone. Sleeps while there are no deleted or undeleted topics.
+/// Reports removals until the metadata channel closes. Sleeps while there are no deleted or undeleted topics.
 pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &ControllerClient, cache: &MetadataCache) {
     let of_disks = async {
         let mut images = cache.subscribe();

@@ -16,30 +16,30 @@ use super::controller::{AttemptError, Purpose, classify};
 use super::{BrokerStatus, ControllerClient, MetadataCache, Registration};
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
-/// The most unanswered heartbeats before a stream counts as stuck.
+/// The maximum number of heartbeats without a response before a stream is considered stuck.
 const MAX_PENDING: usize = 32;
 /// The longest time between heartbeats while the metadata changes or this broker stops.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
-/// The pause after an answer that will probably not change soon.
+/// The backoff after an error that is unlikely to clear soon.
 const SLOW_RETRY: Duration = Duration::from_millis(500);
 
 /// The part of the broker that depends on the session: its replicas.
 pub(crate) trait SessionObserver: Send + Sync {
     /// This broker has a new epoch.
     fn registered(&self, epoch: BrokerEpoch);
-    /// The active controller answered a heartbeat that was sent at `sent`.
+    /// The active controller responded to a heartbeat that was sent at `sent`.
     fn controller_heard(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
-    /// The active controller no longer knows this broker's registration. It is about to register again.
+    /// The active controller no longer knows this broker's registration. The broker is about to register again.
     fn deposed(&self);
-    /// Whether this broker should be fenced because it cannot do what others rely on.
+    /// Whether this broker asks to be fenced, because a disk has stalled.
     fn wants_fence(&self) -> bool;
-    /// The longest flush since the last call that acks could wait for.
+    /// The duration of the longest flush since the last call, among flushes that can delay acknowledgements.
     fn take_longest_flush(&self) -> Option<Duration>;
-    /// Whether this broker's delays may be compared with those of the others.
+    /// Whether the controller may compare this broker's delays with other brokers' to detect slow nodes.
     fn is_comparable(&self) -> bool;
-    /// Whether the metadata relies on replicas that this broker does not have. It then registers again before it may be
-    /// unfenced.
+    /// Whether the metadata relies on replicas that this broker does not have. The broker then registers again before
+    /// it may be unfenced.
     fn has_missing(&self) -> bool;
     /// The replicas that the metadata relies on and this broker does not have.
     fn missing(&self) -> MissingReplicas;
@@ -56,13 +56,13 @@ pub(crate) trait SessionObserver: Send + Sync {
 /// a live process.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
-/// The first and the last of a row of refusals because another process has this broker's id.
+/// The times of the first and last of consecutive DUPLICATE_BROKER_REGISTRATION errors.
 #[derive(Default)]
 pub(super) struct DuplicateRejections(Option<(Instant, Instant)>);
 
 impl DuplicateRejections {
-    /// Counts a refusal, and returns whether the other process is alive. A pause begins a new row:
-    /// a controller that becomes active gives every registration a whole session, also a dead one.
+    /// Records a rejection, and returns whether a live process must have this broker's id. A gap between rejections
+    /// restarts the measurement, because a newly active controller grants a full session even to a dead broker.
     pub(super) fn proves_duplicate(&mut self, now: Instant, session: Duration) -> bool {
         let first = self.0.filter(|(_, last)| now - *last < RETRY + session).map_or(now, |(first, _)| first);
         self.0 = Some((first, now));
@@ -92,7 +92,8 @@ enum StreamEnd {
 }
 
 impl Session {
-    /// Runs until it is clear that this broker can never be part of the cluster; its standing says why.
+    /// Runs until it is clear that this broker can never be part of the cluster; the reason is stored in
+    /// `BrokerStatus`.
     pub(crate) async fn run(mut self) {
         loop {
             if let Err(failure) = self.register().await {
@@ -106,7 +107,8 @@ impl Session {
         let mut said = None;
         let mut rejections = DuplicateRejections::default();
         loop {
-            let (missing, generations) = (self.observer.missing(), self.observer.generations());
+            let missing = self.observer.missing();
+            let generations = self.observer.generations();
             let request = self.registration.request(&self.broker_status, self.client.sender(), &missing, &generations);
             let (trouble, wait) = match self.client.register(request).await {
                 Err(error) => (error.to_string(), RETRY),
@@ -143,7 +145,7 @@ impl Session {
         }
     }
 
-    /// Runs on another thread, because replicas may have to open many files.
+    /// Passes the new epoch to the observer on another thread, because replicas may have to open many files.
     async fn tell_registered(&self, epoch: BrokerEpoch) {
         let observer = self.observer.clone();
         if let Err(error) = tokio::task::spawn_blocking(move || observer.registered(epoch)).await {
@@ -169,7 +171,8 @@ impl Session {
                 }
                 StreamEnd::Misses => {
                     self.broker_status.set_unfenced(false);
-                    // A controller of an earlier version answers with the existing registration.
+                    // The backoff avoids a busy loop, because an older controller just returns the existing
+                    // registration.
                     tokio::time::sleep(RETRY).await;
                     return;
                 }
@@ -218,7 +221,8 @@ impl Session {
         let mut images = self.cache.subscribe();
         let mut offline = self.broker_status.offline_directory_changes();
         let mut wants_shutdown = self.wants_shutdown.clone();
-        let (mut last_reply, mut last_sent) = (Instant::now(), Instant::now());
+        let mut last_reply = Instant::now();
+        let mut last_sent = Instant::now();
         loop {
             let mut scheduling_delay = None;
             tokio::select! {
@@ -239,12 +243,12 @@ impl Session {
                 due = ticks.tick() => {
                     scheduling_delay = Some(due.elapsed());
                     if due.elapsed() > self.session_timeout / 2 {
-                        // This process was paused. Answers may have arrived that are still unread.
+                        // This process was paused. Responses may have arrived that are still unread.
                         last_reply = Instant::now();
                     }
                 }
-                // A fenced broker is unfenced as soon as it has caught up, so it reports every
-                // version at once. Handovers of other brokers wait for a report, too.
+                // A fenced broker is unfenced as soon as it has caught up, so it reports every version immediately.
+                // Controlled shutdowns of other brokers wait for a report, too.
                 Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced && !self.observer.has_log_reports() {
                     ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
                     continue;
@@ -292,8 +296,8 @@ impl Session {
         Ok(())
     }
 
-    /// Before it reports a version that contains its registration, the broker checks which replicas
-    /// that version relies on.
+    /// Sends a heartbeat, unless the metadata relies on replicas that this broker lacks. The check comes first, because
+    /// reporting the metadata version could unfence the broker.
     fn send_heartbeat(
         &self,
         stream: &mut Heartbeats,
@@ -331,7 +335,7 @@ impl Session {
 /// The outgoing half of a session stream.
 struct Heartbeats {
     heartbeats: mpsc::Sender<BrokerHeartbeat>,
-    /// The send times of heartbeats without an answer.
+    /// The send times of heartbeats without a response.
     pending: VecDeque<Instant>,
 }
 

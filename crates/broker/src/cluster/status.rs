@@ -8,7 +8,6 @@ use tokio::sync::watch;
 /// This broker's identity and status in the cluster. The session with the controller changes it;
 /// all other parts read it.
 pub struct BrokerStatus {
-    /// Its `node.id`.
     pub node_id: BrokerId,
     /// Identifies this start of the process.
     pub incarnation: IncarnationId,
@@ -20,17 +19,16 @@ pub struct BrokerStatus {
 /// The part of [`BrokerStatus`] that changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusSnapshot {
-    /// The epoch of its registration; `BrokerEpoch::NONE` before the first.
+    /// The epoch of the broker's registration; `BrokerEpoch::NONE` before the first.
     pub epoch: BrokerEpoch,
-    /// Whether it may lead and follow.
+    /// Whether the broker may lead and follow partitions.
     pub unfenced: bool,
-    /// Whether it has been unfenced since its start. Before that it has no metadata to answer
-    /// clients with.
+    /// Whether the broker has been unfenced since startup. Until then, it has no metadata to serve clients from.
     pub admitted: bool,
     pub stopping: bool,
-    /// Whether the controller has moved its leaderships away, so that it may stop.
+    /// Whether the controller has moved all leaderships away, so that the broker may stop.
     pub may_shut_down: bool,
-    /// Why it can never be part of the cluster as it is.
+    /// The fatal error that keeps the broker out of the cluster.
     pub failure: Option<String>,
 }
 
@@ -79,12 +77,12 @@ impl BrokerStatus {
         self.status.borrow().clone()
     }
 
-    /// Sees every change of the status; may skip some.
+    /// Subscribes to status changes. A slow receiver sees only the latest status.
     pub fn status_changes(&self) -> watch::Receiver<StatusSnapshot> {
         self.status.subscribe()
     }
 
-    /// Takes the answer to a registration. A broker learns its cluster once and never changes it.
+    /// Records a successful registration. The cluster id is set once and never changes.
     pub(crate) fn registered(&self, cluster_id: &str, epoch: BrokerEpoch) {
         self.cluster_id.get_or_init(|| cluster_id.into());
         self.change(|status| status.epoch = epoch);
@@ -129,7 +127,7 @@ impl BrokerStatus {
         self.offline_directories.borrow().clone()
     }
 
-    /// Notes that a log directory failed; the controller is told at once.
+    /// Notes that a log directory failed; the controller is told immediately.
     pub fn directory_offline(&self, directory: DirectoryId) {
         self.offline_directories.send_if_modified(|offline| offline.insert(directory));
     }

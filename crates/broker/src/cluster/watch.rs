@@ -19,9 +19,8 @@ const MAX_UPDATE_BYTES: usize = 16 << 20;
 
 /// Follows the cluster's metadata: replays the stream of a controller and offers each new image.
 ///
-/// Any controller can serve the stream, active or not. If a stream ends, the next controller
-/// continues from the version reached. If it falls behind what heartbeats report, the active
-/// controller continues.
+/// Any controller can serve the stream, active or not. If a stream ends, the next controller continues from the version
+/// reached. If the stream falls behind what heartbeats report, the active controller continues.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
     broker_status: Arc<BrokerStatus>,
@@ -108,7 +107,8 @@ impl MetadataWatch {
             Err(error) => return WatchError::Attempt(error),
         };
         tracing::debug!(controller = address, version = self.image.version, "following metadata");
-        let (controllers, offered) = (self.controllers.clone(), self.offered.subscribe());
+        let controllers = self.controllers.clone();
+        let offered = self.offered.subscribe();
         let mut outdated = pin!(controllers.outdated(address, || offered.borrow().version));
         loop {
             let message = tokio::select! {
@@ -173,8 +173,9 @@ impl MetadataWatch {
         if !part.last {
             return Ok(());
         }
-        let (version, records) = (part.version, std::mem::take(&mut self.snapshot));
-        // Building a large image takes longer than heartbeats may wait.
+        let version = part.version;
+        let records = std::mem::take(&mut self.snapshot);
+        // The image is built on another thread, because a large snapshot would delay heartbeats on this one.
         let built = tokio::task::spawn_blocking(move || MetadataImage::from_snapshot(version, records)).await;
         match built {
             Ok(image) => self.image = image,

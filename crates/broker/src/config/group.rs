@@ -1,6 +1,6 @@
 pub use raftsman_coordinator::groups::{Assignor, Bounded, ConsumerGroupConfig, StreamsGroupConfig};
 
-/// Groups and the topic they are kept in.
+/// The settings of groups and of `__consumer_offsets`.
 #[derive(Debug, Clone)]
 pub struct GroupConfig {
     /// `group.initial.rebalance.delay.ms`.

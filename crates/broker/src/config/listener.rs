@@ -2,17 +2,15 @@ use std::sync::Arc;
 
 use raftsman_net::{ListenerSecurity, SecurityProtocol};
 
-/// One listener: its name, what it tells clients to connect to, and its security protocol.
+/// A listener's name, advertised address and security settings.
 #[derive(Debug, Clone)]
 pub struct ListenerConfig {
-    /// Its name, for example `PLAINTEXT`.
+    /// The listener name, for example `PLAINTEXT`.
     pub name: Arc<str>,
-    /// The advertised host.
     pub advertised_host: Arc<str>,
     /// The advertised port; 0 takes the port of the bound socket.
     pub advertised_port: u16,
-    /// Its security protocol.
     pub security_protocol: SecurityProtocol,
-    /// The keys and users for that protocol.
+    /// The listener's TLS and SASL configuration.
     pub security: ListenerSecurity,
 }

@@ -38,7 +38,7 @@ impl LogLevel {
         }
     }
 
-    /// The level in a filter of `tracing`, which has no fatal errors.
+    /// The level's name in a `tracing` filter. `tracing` has no fatal level.
     pub fn directive(self) -> &'static str {
         match self {
             LogLevel::Fatal | LogLevel::Error => "error",
@@ -55,7 +55,7 @@ pub trait Loggers: Debug + Send + Sync {
     /// All loggers with the levels in force.
     fn levels(&self) -> Vec<(&'static str, LogLevel)>;
 
-    /// Sets levels, or with `None` returns to those that are inherited.
+    /// Sets log levels. `None` resets a logger to its inherited level.
     ///
     /// # Errors
     /// A logger does not exist. Nothing was changed.
@@ -66,7 +66,7 @@ pub trait Loggers: Debug + Send + Sync {
 #[error("Logger {0} does not exist!")]
 pub struct NoSuchLogger(pub String);
 
-/// For a broker whose process does its logging in another way.
+/// An empty set of loggers, for a process that configures its logging in another way.
 #[derive(Debug)]
 pub struct NoLoggers;
 

@@ -28,19 +28,19 @@ pub use share::{Limit, ShareConfig, ShareGroupConfig};
 pub use stores::{Stores, altered_stores};
 pub use transactions::{TransactionConfig, TransactionsConfig};
 
-/// Everything a broker is told at its start. Each field names its key in `server.properties`; defaults are Kafka's
-/// unless a field says otherwise.
+/// A broker's static configuration. Each field names its key in `server.properties`; defaults are Kafka's unless a
+/// field says otherwise.
 #[derive(Debug, Clone)]
 pub struct BrokerConfig {
     /// `node.id`.
     pub node_id: BrokerId,
-    /// The cluster id in `meta.properties`; `None` before the first registration told it.
+    /// The cluster id in `meta.properties`; `None` until the broker has first registered.
     pub cluster_id: Option<Arc<str>>,
     /// `listeners` with `advertised.listeners` and `listener.security.protocol.map`.
     pub listeners: Vec<ListenerConfig>,
     /// `inter.broker.listener.name`: which of the listeners other brokers use.
     pub inter_broker_listener: Arc<str>,
-    /// How this broker authenticates at the others' inter-broker listeners, if these need it.
+    /// How this broker connects and authenticates to other brokers.
     pub inter_broker_security: Security,
     pub authorizer: Authorizer,
     /// How this node connects to controllers.
@@ -57,9 +57,7 @@ pub struct BrokerConfig {
     pub network: NetworkConfig,
     /// Consumer groups and `__consumer_offsets`.
     pub groups: GroupConfig,
-    /// Share groups.
     pub share: ShareConfig,
-    /// Transactions.
     pub transactions: TransactionConfig,
     /// `broker.session.timeout.ms`; 1000 here (Kafka: 9000).
     pub session_timeout_ms: u64,
@@ -69,26 +67,27 @@ pub struct BrokerConfig {
     pub cleaner: CleanerConfig,
     /// `replica.lag.time.max.ms`.
     pub replica_lag_time_max_ms: u64,
-    /// `log.dirs.reserved.bytes` (ours): what clients may not fill of each log directory's volume; never more than a
-    /// twentieth of it.
+    /// `log.dirs.reserved.bytes` (Raftsman only): the disk space that clients may not fill on each log directory's
+    /// volume, capped at 5% of the volume.
     pub reserved_bytes: u64,
-    /// `log.journal.bytes` (ours).
+    /// `log.journal.bytes` (Raftsman only).
     pub journal_bytes: u64,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
-    /// `num.partitions`: for topics that are created automatically, if the file has it; else the controller's counts.
+    /// `num.partitions`, for automatically created topics. Unless `server.properties` sets it, the controller's value
+    /// applies.
     pub num_partitions: i32,
-    /// `default.replication.factor`, in the same way.
+    /// `default.replication.factor`, with the same precedence as `num_partitions`.
     pub default_replication_factor: i16,
     /// `min.insync.replicas`: enters the metadata with the first registration of a cluster.
     pub min_insync_replicas: i32,
     /// `message.max.bytes`.
     pub message_max_bytes: usize,
-    /// `fetch.max.bytes`: the most bytes of records in one Fetch answer, whatever a client asks; but one batch always fits.
+    /// `fetch.max.bytes`: caps the record bytes in a Fetch response. The first batch may exceed the cap.
     pub fetch_max_bytes: usize,
     /// `replica.selector.class`: whether consumers are sent to a follower in their own rack.
     pub reads_from_nearest: bool,
-    /// `max.incremental.fetch.session.cache.slots`: clients that need not name all partitions with each fetch.
+    /// `max.incremental.fetch.session.cache.slots`.
     pub fetch_sessions_max: usize,
     /// `quota.window.num` and `quota.window.size.seconds`.
     pub quota_window: Window,
@@ -96,7 +95,7 @@ pub struct BrokerConfig {
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
-    /// Old records on their way to a follower that catches up (`replica.fetch.max.bytes`).
+    /// `replica.fetch.max.bytes`: limits the bytes in flight to a follower that is catching up.
     pub catch_up_bytes: usize,
     /// `log.retention.check.interval.ms`.
     pub log_retention_check_interval: Duration,
@@ -106,31 +105,32 @@ pub struct BrokerConfig {
     pub high_watermark_checkpoint_interval: Duration,
     /// `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: i64,
-    /// `log.durability` (ours): what acks=all means on each in-sync replica.
+    /// `log.durability` (Raftsman only): what acks=all means on each in-sync replica.
     pub durability: Durability,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
     /// `delete.topic.enable`.
     pub delete_topic: bool,
-    /// Whether `schema.registry.listener` (ours) is set.
+    /// Whether `schema.registry.listener` (Raftsman only) is set.
     pub serves_schemas: bool,
     pub memory: MemoryBudgets,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
-    /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
+    /// Every key of `server.properties` as it was given, for DescribeConfigs and for keys that other modules read
+    /// themselves.
     pub raw: BTreeMap<String, String>,
-    /// Settings whose value in force is not what the file or the table of settings says, because it depends on the
-    /// machine, on other settings or on a limit; for DescribeConfigs.
+    /// Effective values that differ from the configured or default value, because they depend on the machine, other
+    /// settings or a limit. DescribeConfigs reports them.
     pub in_force: BTreeMap<&'static str, String>,
-    /// Levels of the process's log.
+    /// Reads and changes the process's log levels.
     pub loggers: Arc<dyn Loggers>,
-    /// Checks keystores before they are altered. Without it, any are accepted.
+    /// Validates dynamic keystore changes. With `None`, every change is accepted.
     pub stores: Option<Arc<dyn Stores>>,
     /// `None` without `remote.log.storage.system.enable`.
     pub remote: Option<RemoteConfig>,
 }
 
-/// Only for tests, because it has no authorizer.
+/// Only for tests, because the default configuration has no authorizer.
 #[cfg(test)]
 impl Default for BrokerConfig {
     fn default() -> BrokerConfig {
@@ -193,7 +193,6 @@ impl BrokerConfig {
         }
     }
 
-    /// The listener of a name.
     pub fn listener(&self, name: &str) -> Option<&ListenerConfig> {
         self.listeners.iter().find(|l| &*l.name == name)
     }

@@ -4,10 +4,10 @@ pub use raftsman_coordinator::groups::ShareGroupConfig;
 
 use super::Bounded;
 
-/// Share groups, the records that they hold, and the topic in which that is kept.
+/// The settings of share groups, their record locks and `__share_group_state`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShareConfig {
-    /// Members and sessions.
+    /// The membership and session settings.
     pub groups: ShareGroupConfig,
     /// `group.share.max.share.sessions`: members that fetch from this broker at a time.
     pub sessions_max: usize,
@@ -33,7 +33,7 @@ pub struct ShareConfig {
     pub topic_segment_bytes: i32,
 }
 
-/// A number that a group may have an own value of, within bounds.
+/// A default that a group may override within bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limit {
     pub default: i64,
@@ -42,7 +42,8 @@ pub struct Limit {
 }
 
 impl Limit {
-    /// The group's own value, brought within the bounds, which may have changed since it was set.
+    /// The group's override or the default. An override is clamped, because the bounds may have changed since it was
+    /// set.
     pub fn of(self, own: Option<i32>) -> i64 {
         own.map_or(self.default, |own| i64::from(own).max(self.min).min(self.max))
     }

@@ -1,9 +1,9 @@
 pub use raftsman_coordinator::transactions::TransactionsConfig;
 
-/// Transactions and the topic they are kept in.
+/// The settings of transactions and of `__transaction_state`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TransactionConfig {
-    /// What the coordinator's rules depend on.
+    /// The settings of the transaction coordinator's state machine.
     pub machine: TransactionsConfig,
     /// `transaction.partition.verification.enable`.
     pub verifies_partitions: bool,

@@ -1,9 +1,8 @@
-//! Packs the records of one step, so that the log has all of them or none.
+//! Packs the records of one state machine step into batches, so that the log has all of them or none.
 //!
-//! Replication and recovery keep or lose a batch as a whole, so a step is one batch, compressed if
-//! that makes it fit. A larger step becomes several batches, which the log takes in one append. If
-//! the leader fails, its successor may have only the first of them: machines write the record that
-//! completes a change last.
+//! Replication and recovery keep or lose a batch as a whole, so a step is one batch, compressed if that makes it fit. A
+//! larger step becomes several batches, which the log takes in one append. If the leader fails, its successor may have
+//! only the first batches, so state machines write the record that completes a change last.
 
 use bytes::Bytes;
 use raftsman_coordinator::runtime::{Record, TransactionalProducer};
@@ -25,10 +24,10 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    /// The limits in force on this broker, whose file has this `message.max.bytes`.
+    /// The topic's effective limits on this broker. `message_max_bytes` is the value in `server.properties`.
     pub fn of(topic: &str, image: &MetadataImage, broker: BrokerId, message_max_bytes: usize) -> Limits {
         let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), message_max_bytes.to_string())]);
-        // The replicas report a setting that is invalid.
+        // An invalid setting is not reported here, because the replicas already report it.
         let Ok(config) = image.topic_config(topic, Some(broker), &file) else {
             return Limits { batch: message_max_bytes, append: usize::MAX };
         };
@@ -52,8 +51,8 @@ pub(super) enum Unwritable {
     TooLarge { bytes: usize, limit: usize },
 }
 
-/// The appends for these records, within a producer's transaction if one is given. There is more
-/// than one only if the records exceed a segment.
+/// Encodes the records as appends, within a producer's transaction if one is given. There is more than one append only
+/// if the records exceed a segment.
 pub(super) fn encode<R: Record>(
     records: &[R],
     transaction: Option<TransactionalProducer>,
@@ -84,7 +83,7 @@ pub(super) fn encode<R: Record>(
     Ok(batches.chunks(per_append).map(|batches| Bytes::from(batches.concat())).collect())
 }
 
-/// The records as one compressed batch, unless that is more than a reader unpacks.
+/// Encodes the records as one compressed batch. `None` if they exceed the readers' decompression limit.
 fn compressed(
     records: &[(Bytes, Option<Bytes>)],
     transaction: Option<TransactionalProducer>,
@@ -104,7 +103,7 @@ fn empty(compression: Compression, transaction: Option<TransactionalProducer>) -
     let batch = BatchBuilder::new(compression);
     match transaction {
         None => batch,
-        // Coordinators do not number their batches.
+        // Coordinator batches have no sequence numbers.
         Some(producer) => batch.producer(producer.id, producer.epoch, NO_SEQUENCE).transactional(true),
     }
 }

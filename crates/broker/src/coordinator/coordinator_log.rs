@@ -11,13 +11,13 @@ use raftsman_replica::{
     Isolation, PartitionState, ReplicaManager, TransactionMarker,
 };
 
-/// What coordinators need of the replicas on this broker. Tests have their own.
+/// The operations that coordinators need from this broker's replicas. Tests substitute their own implementation.
 pub(crate) trait CoordinatorLog: Send + Sync + 'static {
-    /// Appends one batch at the end of the log, if this broker leads in this epoch; the in-sync replicas must be enough for
-    /// acks=all.
+    /// Appends one batch at the end of the log, if this broker leads in this epoch; the in-sync replicas must be enough
+    /// for acks=all.
     fn append(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch, batch: Bytes) -> Result<Appended, AppendError>;
 
-    /// Appends the marker that ends a producer's transaction, under the same conditions.
+    /// Appends the marker that ends a producer's transaction, under the same conditions as `append`.
     fn append_marker(
         &self,
         at: TopicIdPartition,
@@ -46,7 +46,7 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
     /// Deletes the committed records below an offset.
     fn delete_before(&self, at: TopicIdPartition, offset: Offset) -> Result<(), DeleteRecordsError>;
 
-    /// The partition as it is now.
+    /// The current state of the local replica.
     fn state(&self, at: TopicIdPartition) -> Option<PartitionState>;
 
     /// Completes when the followers have confirmed that this broker still leads. Without contact to
@@ -57,12 +57,12 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
         None
     }
 
-    /// What suspends the expiry of offsets and transactional IDs.
+    /// The guard that can suspend the expiry of offsets and transactional IDs.
     fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         None
     }
 
-    /// Whether this broker leads the partition in this epoch and may answer for it.
+    /// Whether this broker leads the partition in this epoch and may serve requests for it.
     fn is_serving(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> bool;
 }
 

@@ -5,16 +5,16 @@ use std::time::Duration;
 use raftsman_coordinator::Incident;
 use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
-/// Lines of one kind are limited for this long after the first. Then the rest is summed up.
+/// The rate limit window for log lines of one kind. Suppressed lines are summarized when the window ends.
 const WINDOW: Duration = Duration::from_secs(10);
-/// The most lines of one kind in a window, and the most of them about one name.
+/// The maximum number of lines of one kind per window: in total, and for one group or transactional id.
 const MAX_LINES: u32 = 20;
 const MAX_LINES_PER_NAME: u32 = 3;
 
-/// A line for the operator.
+/// A log line for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Line {
-    /// What a summary calls several lines of this kind.
+    /// The plural label of this kind of line in a summary, such as "rebalances".
     pub kind: &'static str,
     /// The group or transactional id; empty if there is none.
     pub name: String,
@@ -42,7 +42,8 @@ impl Line {
 
 impl From<Incident> for Line {
     fn from(incident: Incident) -> Line {
-        let (name, text) = (incident.name().to_owned(), incident.to_string());
+        let name = incident.name().to_owned();
+        let text = incident.to_string();
         Line { kind: incident.kind(), name, is_warning: incident.is_warning(), text }
     }
 }
@@ -56,12 +57,12 @@ pub(super) struct IncidentLog {
 #[derive(Debug)]
 struct Window {
     limiter: LogLimiter,
-    /// How many were left out, and the last of them.
+    /// The number of suppressed lines, and the last suppressed line.
     skipped: Option<(u64, Line)>,
 }
 
 impl IncidentLog {
-    /// Returns the lines to log now: this one if it is within the limits, after summaries that are due.
+    /// Returns the lines to log now: any summaries that are due, then `line` if it is within the limits.
     pub fn admit(&mut self, now: MonotonicTime, line: Line) -> Vec<Line> {
         let mut lines = self.summaries(now);
         let new = Window { limiter: LogLimiter::new(MAX_LINES, WINDOW), skipped: None };
@@ -75,7 +76,7 @@ impl IncidentLog {
         lines
     }
 
-    /// Ends the windows that are over, and returns a line for each that has left something out.
+    /// Closes expired windows, and returns a summary for each window that suppressed lines.
     pub fn summaries(&mut self, now: MonotonicTime) -> Vec<Line> {
         let mut lines = Vec::new();
         self.windows.retain(|kind, window| {

@@ -74,7 +74,8 @@ async fn load<M: Machine>(
     if let Some(last_offset) = plan.must_commit() {
         log.committed(at, leader_epoch, last_offset, COMMIT_WAIT).await?;
     }
-    // Reading blocks, and a broker that takes over all partitions of another one has much to read.
+    // Loads run on a limited number of blocking threads, because a failover can move many large partitions to this
+    // broker.
     let _place = runtime.loads.acquire().await.map_err(|_| LoadError::Stopping)?;
     tokio::task::spawn_blocking(move || plan.read(&*log)).await.map_err(|_| LoadError::Stopping)?
 }
@@ -89,8 +90,8 @@ pub(super) struct LoadRange {
 }
 
 impl LoadRange {
-    /// The whole log of a leader in this epoch. It cannot grow meanwhile: only its shard appends,
-    /// and that does not exist yet.
+    /// Covers the whole log, if this broker leads in this epoch. The log cannot grow during the load, because only the
+    /// shard being loaded appends to it.
     pub fn make(
         log: &dyn CoordinatorLog,
         at: TopicIdPartition,

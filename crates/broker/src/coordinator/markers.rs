@@ -17,7 +17,7 @@ use crate::peers::{Batches, Marker, Peers};
 /// How long a marker may take to be committed here. Then the transaction's coordinator asks again.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Writes the markers that end transactions: here where this broker leads, elsewhere by asking the leaders.
+/// Writes transaction markers: directly to partitions that this broker leads, and by request to other leaders.
 #[derive(Clone)]
 pub struct MarkerWriter {
     own_id: BrokerId,
@@ -49,7 +49,7 @@ impl MarkerWriter {
             for (topic, index) in marker.partitions.iter().cloned() {
                 let found = image.topic_by_name(&topic).and_then(|topic| topic.partition(index));
                 match found.map(|found| found.leader) {
-                    // The coordinator defers the marker once it knows of the deletion.
+                    // The topic was deleted. The coordinator defers the marker once it learns of the deletion.
                     _ if marker.topic_ids.mismatches(&topic, &image) => {
                         unled.push(((topic, index), ErrorCode::UnknownTopicId));
                     }
@@ -69,15 +69,15 @@ impl MarkerWriter {
         here.into_iter().chain(elsewhere.into_iter().flatten()).chain(unled).collect()
     }
 
-    /// Writes the marker into partitions that this broker leads. All are appended before the first is waited for, so that
-    /// they are flushed together.
+    /// Writes the marker into partitions that this broker leads. All markers are appended before any commit is awaited,
+    /// so that they are flushed together.
     pub(crate) async fn write_here(&self, marker: &Marker) -> Vec<(Partition, ErrorCode)> {
         let written: Vec<_> = marker.partitions.iter().map(|partition| self.write_one(marker, partition)).collect();
         let outcomes = join_all(written).await.into_iter().map(|outcome| outcome.err().unwrap_or(ErrorCode::None));
         marker.partitions.iter().cloned().zip(outcomes).collect()
     }
 
-    /// Appends when it is called, not when it is first polled.
+    /// Appends the marker when called, not when the returned future is first polled.
     fn write_one(&self, marker: &Marker, (topic, partition): &Partition) -> BoxFuture<'static, Result<(), ErrorCode>> {
         let image = self.peers.image();
         if marker.topic_ids.mismatches(topic, &image) {

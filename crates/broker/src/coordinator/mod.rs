@@ -1,12 +1,13 @@
 //! Runs coordinators: a shard for each partition of their topics that this broker leads. Their rules are in
-//! [`raftsman_coordinator`]; here are logs, time and tasks.
+//! [`raftsman_coordinator`]; this module provides the logs, time and tasks.
 //!
 //! A request steps its shard immediately, under the shard's lock, on the thread it came in on.
 //! Besides that there is one task for all timers, one for each shard that is being loaded, one for
 //! each shard with uncommitted records, and one for each request to another broker. Idle partitions
 //! cost nothing. `shell` starts these tasks; in a simulation `stepped` takes their place.
 //!
-//! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`, `loader`.
+//! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`,
+//! `loader`.
 
 mod batches;
 mod coordinator_log;
@@ -52,5 +53,5 @@ pub use verification::Verification;
 pub(crate) const OFFSETS_TOPIC: &str = Groups::TOPIC;
 /// The topic that keeps transactions.
 pub(crate) const TRANSACTIONS_TOPIC: &str = Transactions::TOPIC;
-/// The topic that keeps what share groups have done with records.
+/// The topic that stores the delivery state of share groups.
 pub(crate) const SHARE_STATE_TOPIC: &str = ShareState::TOPIC;

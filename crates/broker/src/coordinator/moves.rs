@@ -12,7 +12,8 @@ pub(super) fn describe(topic: &str, delta: &MetadataDelta, this_broker: BrokerId
     let leader = |partition: Option<&Arc<PartitionImage>>| partition.and_then(|partition| partition.leader);
     let changed = delta.partitions.iter().filter(|changed| &*changed.topic == topic);
     let leaders = changed.map(|changed| (leader(changed.before.as_ref()), leader(changed.after.as_ref())));
-    let (mut sources, mut targets) = (Vec::new(), Vec::new());
+    let mut sources = Vec::new();
+    let mut targets = Vec::new();
     for (before, after) in leaders.filter(|(before, after)| before != after) {
         if after == Some(this_broker) {
             sources.push(before);

@@ -12,7 +12,7 @@ use super::{CoordinatorService, RequestContext};
 pub struct CommittedOffset {
     pub group: Str,
     pub topic: Str,
-    /// Zero if the client did not name it.
+    /// Zero if the offset was committed without a topic id.
     pub topic_id: TopicId,
     pub partition: i32,
     pub offset: Offset,
@@ -47,7 +47,7 @@ impl CoordinatorService {
     /// changes of groups are committed.
     pub async fn count_groups(&self) -> BTreeMap<(Str, Str), usize> {
         let request_context = RequestContext::this_broker();
-        // All shards are asked before the first answer is waited for.
+        // All shards are asked before the first response is waited for.
         let asked: Vec<_> = self
             .runtime
             .drivers()
@@ -60,7 +60,7 @@ impl CoordinatorService {
                 Ok(response) => response,
                 Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
             };
-            // A shard that moves or is being loaded is counted later, or elsewhere.
+            // A shard that is moving or loading is skipped. A later call or its new coordinator counts its groups.
             let Ok(Reply::ListGroups(Ok(groups))) = response else { continue };
             for group in groups {
                 *counts.entry((group.group_type, group.group_state)).or_default() += 1;

@@ -36,11 +36,11 @@ pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
     }
 }
 
-/// Deletes what the last round has made obsolete, and returns what this one has.
+/// Deletes the records that the previous round made obsolete. Returns what the next round may delete.
 pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> Obsolete {
     let mut next = Obsolete::new();
     let config = runtime.image().topic_config(SHARE_STATE_TOPIC, None, &StaticSettings::default());
-    // The replicas report a setting that is invalid.
+    // An invalid topic config is not logged here, because the replica manager reports it.
     if !config.is_ok_and(|config| !config.cleanup_policy.compact) {
         return next;
     }
@@ -62,10 +62,10 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
     next
 }
 
-/// Writes all states again if most of the log is obsolete. Returns the offset from which on the log
-/// has a committed snapshot of each.
+/// Rewrites all states if most of the log is obsolete. Returns an offset at or above which the log has a committed
+/// snapshot of every state.
 async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Option<Offset>, ErrorCode> {
-    // The end is read first: a state that is created after the keys were listed lies above it.
+    // Read the log end before listing the keys, so that any state created after the listing lies above that end.
     let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };
     let records = usize::try_from(log.log_end_offset - log.log_start_offset).unwrap_or(0);
     let keys: Option<Vec<Key>> = driver.inspect(|_, state| {
@@ -78,7 +78,7 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
         runtime.ask(driver, &RequestContext::this_broker(), &request, Some(timeout)).await?.map(drop)
     });
     writes.buffer_unordered(MAX_WRITES).try_collect::<()>().await?;
-    // Without any state, nothing above has waited for the last tombstones.
+    // If there are no states, no write above has waited for the last tombstones to be committed.
     let committed = runtime.log.committed(driver.at, driver.leader_epoch, log.log_end_offset - 1, timeout);
     committed.await.map_err(|error| error.error_code())?;
     Ok(Some(log.log_end_offset))

@@ -4,7 +4,7 @@ use raftsman_protocol::Str;
 #[derive(Debug, Clone)]
 pub struct RequestContext {
     pub version: i16,
-    /// The client id of its header, empty if there was none.
+    /// The client ID from the request header, or empty.
     pub client_id: Str,
     /// The client's address as Kafka writes it, `/127.0.0.1`.
     pub client_host: Str,

@@ -29,13 +29,13 @@ const CREATION: Duration = Duration::from_secs(2);
 /// broker itself.
 const ELECTION: Duration = Duration::from_millis(50);
 
-/// The error for requests whose driver was dropped without an answer, which only happens when the process stops.
+/// The error for requests whose driver was dropped without responding, which only happens at shutdown.
 pub(super) const PENDING: ErrorCode = ErrorCode::NotCoordinator;
-/// The error for requests that waited too long. What they wrote may still be committed; all of them may be repeated.
+/// The error for requests that timed out. Their writes may still be committed, and they are safe to retry.
 pub(super) const LATE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
-/// Carries out a machine's call. It returns a result even if the other broker cannot be reached.
-/// The epoch is the one in which this broker leads the machine's partition.
+/// Performs a state machine's call, and returns a result even if the other broker is unreachable. The epoch is the
+/// leader epoch of the shard's partition.
 pub(super) type CallSender<M> =
     dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
@@ -46,7 +46,7 @@ pub(super) struct Runtime<M: Machine> {
     pub shell: Shell<M>,
     pub timer: Timer,
     pub stopped: Notify,
-    /// Wakes requests that wait for a shard: one was loaded, or partitions have other leaders.
+    /// Wakes requests that wait for a shard, after a load or a leader change.
     pub shards_changed: Notify,
     pub loads: Semaphore,
     pub metrics: CoordinatorMetrics,
@@ -63,7 +63,7 @@ pub(super) struct Runtime<M: Machine> {
 /// What a runtime needs to know besides its machine's settings.
 pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
-    /// The timeout for answers that wait only for commits.
+    /// The timeout for responses that wait only for commits.
     pub response_timeout: Duration,
     /// `message.max.bytes` in the broker's file. The topic may have another limit.
     pub message_max_bytes: usize,
@@ -98,9 +98,8 @@ impl<M: Machine> Runtime<M> {
         })
     }
 
-    /// Takes a change of the cluster's metadata: loads the partitions that this broker leads now, drops those that it
-    /// no longer leads, and tells machines of deleted topics. Does not wait for loading. The replicas have to know of the
-    /// change before.
+    /// Applies a metadata delta: starts loading the partitions that this broker now leads, unloads those that it no
+    /// longer leads, and notifies shards of deleted topics. Publish the delta to the replica manager first.
     pub fn publish(self: &Arc<Self>, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         let before = std::mem::replace(&mut *self.image.write(), Arc::clone(image));
         let own: Vec<&PartitionDelta> = delta.partitions.iter().filter(|changed| &*changed.topic == M::TOPIC).collect();
@@ -138,8 +137,8 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
-    /// Waits a limited time if the shard for this name is about to serve here. After a refusal
-    /// clients would pause for longer, and some would not ask again.
+    /// Waits a limited time if the shard for `name` is about to become active here. After an error, clients would back
+    /// off for longer, and some would not retry.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
@@ -156,8 +155,8 @@ impl<M: Machine> Runtime<M> {
             .await;
     }
 
-    /// Waits until `max_wait` returns `None`, or the time that it returns has passed since the
-    /// call. It is evaluated again whenever shards change.
+    /// Waits until `max_wait` returns `None`, or the duration that it returns has elapsed since this call. `max_wait`
+    /// is evaluated again whenever shards change.
     async fn wait_while(&self, max_wait: impl Fn() -> Option<Duration>) {
         if max_wait().is_none() {
             return;
@@ -191,9 +190,8 @@ impl<M: Machine> Runtime<M> {
         incidents.next_deadline()
     }
 
-    /// Asks a shard and waits for its answer, without limit if `timeout` is `None`. A leader that
-    /// may have been replaced first confirms its leadership, so that it does not answer from an old
-    /// state.
+    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. A leader that may
+    /// have been replaced first confirms its leadership, so that it does not respond from stale state.
     pub async fn ask(
         &self,
         driver: &Arc<ShardDriver<M>>,
@@ -210,7 +208,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// Waits for an answer, without limit if `timeout` is `None`.
+    /// Waits for a response, indefinitely if `timeout` is `None`.
     pub async fn received(
         &self,
         timeout: Option<Duration>,
@@ -227,13 +225,13 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// The timeout for answers that wait only for commits.
+    /// The timeout for responses that wait only for commits.
     pub fn response_timeout(&self) -> Duration {
         self.response_timeout
     }
 
-    /// Writes the marker that ends a producer's transaction in a partition, and completes when it is committed. The call
-    /// itself writes it.
+    /// Appends the marker that ends a producer's transaction immediately. The returned future completes when the marker
+    /// is committed.
     pub fn end_transaction(
         &self,
         at: TopicIdPartition,
@@ -246,7 +244,7 @@ impl<M: Machine> Runtime<M> {
         async move { written?.await.map_err(|_| LATE) }
     }
 
-    /// Refuses all waiting requests and stops the tasks.
+    /// Rejects all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         for (_, driver) in std::mem::take(&mut *self.drivers.write()) {
             driver.retire();
@@ -257,7 +255,8 @@ impl<M: Machine> Runtime<M> {
     }
 
     pub fn now(&self) -> Now {
-        let (guard, wall) = (self.log.deletion_guard(), self.clock.wall());
+        let guard = self.log.deletion_guard();
+        let wall = self.clock.wall();
         Now {
             monotonic: self.clock.monotonic(),
             wall: guard.map_or(wall, |guard| guard.trusted_time(wall)),
@@ -292,14 +291,14 @@ impl<M: Machine> Runtime<M> {
     }
 }
 
-/// The broker that leads the partition of a name.
+/// The coordinator of `name`: the leader of the partition that the name hashes to.
 pub(crate) fn leader_of<M: Machine>(image: &MetadataImage, name: &str) -> Option<BrokerId> {
     let topic = image.topic_by_name(M::TOPIC)?;
     topic.partition(partition_for(name, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))?.leader
 }
 
-/// Whether topics were created, deleted or have grown, replicas may be in other racks, or groups or
-/// brokers have other settings.
+/// Whether the delta creates, deletes or expands topics, may change the racks of replicas, or changes group or broker
+/// configs.
 fn changes_topics(delta: &MetadataDelta) -> bool {
     let counts = |kind| matches!(kind, ConfigResourceType::Group | ConfigResourceType::Broker);
     let has_other_replicas = |changed: &PartitionDelta| {

@@ -20,14 +20,14 @@ use super::shell::Shell;
 use super::{CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
-/// Creates topics. Returns the reason if some of them do not exist then.
+/// Creates topics. Returns the reason if any topic still does not exist afterwards.
 pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
 
-/// The groups of this broker. Cheap to clone.
+/// This broker's group coordinator. Cheap to clone.
 #[derive(Clone)]
 pub struct CoordinatorService {
     pub(super) runtime: Arc<Runtime<Groups>>,
-    /// Held while the offsets topic is being created, so that it is asked for once.
+    /// Held while the offsets topic is being created, so that only one creation request is sent.
     creation: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -62,7 +62,8 @@ impl CoordinatorService {
         };
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {
-                let (group_id, created) = (asked.group_id.clone(), create_topics(asked));
+                let group_id = asked.group_id.clone();
+                let created = create_topics(asked);
                 async move { groups::CallResult::TopicsCreated { group_id, failure: created.await } }.boxed()
             }
             Call::InitializeSharePartitions(asked) => {
@@ -72,7 +73,7 @@ impl CoordinatorService {
         CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
     }
 
-    /// A coordinator over any log, on this runtime.
+    /// Creates a coordinator on any [`CoordinatorLog`], with its tasks on `tokio`.
     pub(super) fn over(
         log: Arc<dyn CoordinatorLog>,
         machine: CoordinatorConfig,
@@ -90,13 +91,13 @@ impl CoordinatorService {
         CoordinatorService { runtime, creation: Arc::default() }
     }
 
-    /// Takes a change of the cluster's metadata, after the replicas.
+    /// Applies a metadata delta. Publish the delta to the replica manager first.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.runtime.publish(delta, image);
     }
 
-    /// Asks the coordinator of the request's group. A leader that may have been replaced first
-    /// confirms its leadership, so that it does not answer with old offsets and members.
+    /// Handles a group request. A leader that may have been replaced first confirms its leadership, so that it does not
+    /// respond with stale offsets or members.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
@@ -107,14 +108,14 @@ impl CoordinatorService {
     /// request's group belongs to the transaction.
     ///
     /// # Errors
-    /// The request will be refused with this error.
+    /// The error with which to reject the request.
     pub fn begin_verification(&self, request: &Request, producer: ProducerId) -> Result<Verification, ErrorCode> {
         request.check(&self.runtime.config)?;
         self.driver_of(request)?.begin_verification(producer)
     }
 
-    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the transaction's
-    /// coordinator was asked.
+    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the
+    /// transaction's coordinator was asked.
     pub async fn ask_verified(
         &self,
         request_context: &RequestContext,
@@ -154,7 +155,7 @@ impl CoordinatorService {
         response.unwrap_or_else(|error| request.rejection(request_context.version, error))
     }
 
-    /// Passes a request to its shard. Returns the answer, or a receiver if the answer comes later.
+    /// Passes a request to its shard. Returns the response, or a receiver if the response is deferred.
     pub(super) fn put(
         &self,
         request_context: &RequestContext,
@@ -173,7 +174,8 @@ impl CoordinatorService {
     /// All groups that this broker coordinates, and the error if some of them are not loaded yet.
     pub async fn list_groups(&self, request_context: &RequestContext) -> (Vec<ListedGroup>, ErrorCode) {
         self.runtime.wait_for_all_shards().await;
-        let (mut groups, mut error) = (Vec::new(), ErrorCode::None);
+        let mut groups = Vec::new();
+        let mut error = ErrorCode::None;
         for driver in self.runtime.drivers() {
             let response = match driver.ask(request_context, &Request::ListGroups) {
                 Ok(response) => response,
@@ -181,7 +183,7 @@ impl CoordinatorService {
             };
             match response {
                 Ok(Reply::ListGroups(Ok(listed))) => groups.extend(listed),
-                // It moved away meanwhile: its new coordinator lists it.
+                // The partition has moved, so its new coordinator lists its groups.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(rejection) | Ok(Reply::ListGroups(Err(rejection))) => error = rejection,
                 Ok(_) => error = ErrorCode::UnknownServerError,
@@ -190,11 +192,11 @@ impl CoordinatorService {
         (groups, error)
     }
 
-    /// Ends a producer's transaction in a partition of `__consumer_offsets`: offsets committed in it count from now on, or
-    /// are dropped. Writes the marker at the call, and completes when it is committed.
+    /// Ends a producer's transaction in a partition of `__consumer_offsets`, which applies or discards its pending
+    /// offsets. Appends the marker immediately, and completes when the marker is committed.
     ///
     /// # Errors
-    /// The transaction's coordinator has to ask again, perhaps another broker.
+    /// The marker is not known to be committed. The transaction coordinator must retry, possibly on another broker.
     pub fn end_transaction(
         &self,
         at: TopicIdPartition,
@@ -203,12 +205,12 @@ impl CoordinatorService {
         self.runtime.end_transaction(at, marker)
     }
 
-    /// The lock under which the offsets topic is created, with the time of the last complaint that it cannot be.
+    /// The lock for creating the offsets topic. The value is when a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
 
-    /// Refuses all waiting requests and stops the tasks.
+    /// Rejects all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }
@@ -222,7 +224,7 @@ impl CoordinatorService {
         self.runtime.driver_of(request.group_id().ok_or(ErrorCode::InvalidGroupId)?)
     }
 
-    /// The timeout for an answer. `None` for requests that wait for other members.
+    /// The response timeout. `None` for requests that wait for other members.
     pub(super) fn timeout(&self, request: &Request) -> Option<Duration> {
         let waits_for_members = matches!(request, Request::JoinGroup(_) | Request::SyncGroup(_));
         (!waits_for_members).then(|| self.runtime.response_timeout())

@@ -23,7 +23,7 @@ use raftsman_replica::{AppendError, TransactionMarker};
 
 /// How long one wait for a commit lasts. Then the driver checks whether this broker still leads.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
-/// The pause between two waits for a commit that is not possible now.
+/// The backoff after a commit has timed out or lacked in-sync replicas.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
 
 /// The machine's reply, or an error of the coordinator itself.
@@ -45,7 +45,7 @@ struct Inner<M: Machine> {
     /// The last write that is in the log and not known to be committed.
     uncommitted: Option<Uncommitted>,
     is_committing: bool,
-    /// Counts the shards that were loaded here. Each numbers its writes from 1.
+    /// Incremented each time the shard is dropped, because a reloaded shard numbers its writes from 1 again.
     incarnation: u64,
 }
 
@@ -61,7 +61,7 @@ enum Phase<M: Machine> {
     /// The log is being read.
     Loading,
     Active(Box<Shard<M>>),
-    /// Another broker leads, or this one in another epoch.
+    /// This broker no longer leads the partition in this epoch.
     Retired,
 }
 
@@ -95,7 +95,7 @@ impl<M: Machine> ShardDriver<M> {
         Ok(inner.verifications.begin(producer))
     }
 
-    /// Passes a request to the shard. Returns the answer, or a receiver if the answer comes later.
+    /// Passes a request to the shard. Returns the response, or a receiver if the response is deferred.
     pub fn ask(
         self: &Arc<Self>,
         request_context: &RequestContext,
@@ -104,8 +104,8 @@ impl<M: Machine> ShardDriver<M> {
         self.ask_verified(request_context, request, None)
     }
 
-    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the transaction's
-    /// coordinator was asked.
+    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the
+    /// transaction's coordinator was asked.
     pub fn ask_verified(
         self: &Arc<Self>,
         request_context: &RequestContext,
@@ -113,7 +113,7 @@ impl<M: Machine> ShardDriver<M> {
         verification: Option<&Verification>,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
-            // The metadata here may be old: only the replica knows whether it may still serve.
+            // The coordinator's metadata may be stale: only the replica knows whether it may still serve.
             return Ok(Err(ErrorCode::NotCoordinator));
         }
         let mut inner = self.inner.lock();
@@ -162,7 +162,7 @@ impl<M: Machine> ShardDriver<M> {
         self.inner.lock().next_deadline()
     }
 
-    /// Topics were deleted. A shard that is being loaded checks for deleted topics itself.
+    /// Notifies an active shard of deleted topics. A loading shard checks for them on activation.
     pub fn topics_deleted(self: &Arc<Self>, topics: &[DeletedTopic]) {
         let mut inner = self.inner.lock();
         if matches!(inner.phase, Phase::Active(_)) {
@@ -170,8 +170,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Topics, their replicas, brokers, ACLs, or settings of groups or brokers have changed. A
-    /// shard also gets the metadata once it has been loaded.
+    /// Notifies an active shard of changed topics, replicas, brokers, ACLs, or group or broker configs. A loading shard
+    /// gets the metadata on activation.
     pub fn topics_changed(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut inner = self.inner.lock();
         if matches!(inner.phase, Phase::Active(_)) {
@@ -179,8 +179,7 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Passes the result of a call to the shard. It is dropped if the shard was loaded again since
-    /// the call.
+    /// Passes the result of a call to the shard. The result is dropped if the shard was reloaded since the call.
     pub fn responded(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
@@ -198,13 +197,14 @@ impl<M: Machine> ShardDriver<M> {
                 let end = if marker.committed { TransactionEnd::Committed } else { TransactionEnd::Aborted };
                 self.step(&mut inner, Event::TransactionEnded(marker.producer_id, end));
                 if let Phase::Active(shard) = &inner.phase {
-                    let (incarnation, write) = (inner.incarnation, shard.last_write());
+                    let incarnation = inner.incarnation;
+                    let write = shard.last_write();
                     inner.uncommitted = Some(Uncommitted { incarnation, write, last_offset: appended.last_offset });
                 }
                 self.await_commit(&mut inner);
                 Ok(appended.last_offset)
             }
-            // A late marker, or one of a coordinator that was replaced. Nothing was written.
+            // The marker is late, or comes from a fenced coordinator. Nothing was written.
             Err(error @ (AppendError::InvalidProducerEpoch(_) | AppendError::Invalid { .. })) => {
                 Err(error.error_code())
             }
@@ -329,14 +329,14 @@ impl<M: Machine> ShardDriver<M> {
             AppendError::Invalid { code: ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge, .. } => {
                 Written::Nothing(M::too_large(records))
             }
-            // The producer has been replaced.
+            // The producer has been fenced.
             AppendError::InvalidProducerEpoch(_) => Written::Nothing(ErrorCode::InvalidProducerEpoch),
             AppendError::Invalid { .. } => Written::Nothing(ErrorCode::UnknownServerError),
             _ => Written::Unknown,
         }
     }
 
-    /// Refuses all waiting requests and reads the log again, because memory may differ from it.
+    /// Rejects all waiting requests and reloads the log, because the state in memory may differ from the log.
     fn reload(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, error: ErrorCode) {
         self.drop_shard(inner, Phase::Loading, error);
         self.runtime.shell.load(&self.runtime, Arc::clone(self));
@@ -352,13 +352,13 @@ impl<M: Machine> ShardDriver<M> {
                 inner.respond(request, Err(error));
             }
         }
-        // All requests are answered, even those that the machine has forgotten.
+        // Every request gets a response, even if the state machine no longer tracks it.
         for (_, waiting) in inner.waiting.drain() {
             let _ = waiting.send(Err(error));
         }
     }
 
-    /// Makes sure that the last write's commit is waited for.
+    /// Starts the task that waits for commits, unless it is already running.
     fn await_commit(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>) {
         if !std::mem::replace(&mut inner.is_committing, true) {
             self.runtime.shell.follow_commits(Arc::clone(self));
@@ -385,12 +385,12 @@ impl<M: Machine> ShardDriver<M> {
         next
     }
 
-    /// Takes the outcome of a wait. Returns the pause before the next one, if any.
+    /// Handles the outcome of a wait for a commit. Returns the backoff before the next wait, if any.
     pub fn commit_ended(self: &Arc<Self>, newest: Uncommitted, outcome: Result<(), AppendError>) -> Option<Duration> {
         match outcome {
             Ok(()) => self.committed(newest),
             Err(AppendError::TimedOut | AppendError::NotEnoughReplicasAfterAppend) => {
-                // It is in this leader's log and may still be committed. Requests time out by themselves.
+                // The write is in this leader's log and may still be committed. Requests have their own timeouts.
                 self.not_committed_yet(newest);
                 return Some(COMMIT_RETRY);
             }
@@ -449,7 +449,7 @@ impl<M: Machine> Inner<M> {
 
     fn respond(&mut self, request: RequestId, response: ShardReply<M>) {
         if let Some(waiting) = self.waiting.remove(&request) {
-            // The client may have hung up.
+            // The client may have disconnected.
             let _ = waiting.send(response);
         }
     }
@@ -462,7 +462,7 @@ impl<M: Machine> Inner<M> {
     }
 }
 
-/// Those of the topics that do not exist: they were deleted while this shard was not loaded.
+/// The topics that were deleted while this shard was not loaded.
 fn gone_topics(topics: BTreeSet<(Str, Uuid)>, image: &MetadataImage) -> Vec<DeletedTopic> {
     let is_gone = |(name, id): &(Str, Uuid)| match image.topic_by_name(name) {
         Some(topic) => !id.is_zero() && topic.id != TopicId(*id),

@@ -17,7 +17,7 @@ use super::{RequestContext, pruning, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
-/// The pause before a coordinator is asked again, unless the metadata changes before.
+/// The backoff between requests to a coordinator. A metadata update ends the backoff early.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How many partitions of a group are initialized at a time.
 const MAX_INITIALIZING: usize = 256;
@@ -28,13 +28,13 @@ pub struct ShareStateService {
     runtime: Arc<Runtime<ShareState>>,
     own_id: BrokerId,
     peers: Peers,
-    /// Held while `__share_group_state` is being created, so that it is asked for once.
+    /// Held while `__share_group_state` is being created, so that only one creation request is sent.
     creation: Arc<Mutex<Option<Instant>>>,
 }
 
 impl ShareStateService {
-    /// A coordinator without states; [`ShareStateService::publish`] tells it which partitions are its own. Its tasks run on
-    /// `tokio`.
+    /// A coordinator without states; [`ShareStateService::publish`] tells it which partitions are its own. Its tasks
+    /// run on `tokio`.
     pub fn new(config: &BrokerConfig, replicas: ReplicaManager, peers: Peers, tokio: Handle) -> ShareStateService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
@@ -48,12 +48,12 @@ impl ShareStateService {
         ShareStateService { runtime, own_id: config.node_id, peers, creation: Arc::default() }
     }
 
-    /// Takes a change of the cluster's metadata, after the replicas and [`Peers`].
+    /// Applies a metadata delta. Publish to the replica manager and to [`Peers`] first.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.runtime.publish(delta, image);
     }
 
-    /// Asks the coordinator of a state, if it is this broker.
+    /// Handles a request if this broker is the share coordinator for its key.
     pub async fn ask_here(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let name = request.key.name();
         self.runtime.wait_for_shard(&name).await;
@@ -61,8 +61,8 @@ impl ShareStateService {
         self.runtime.ask(&driver, request_context, request, Some(self.runtime.response_timeout())).await?
     }
 
-    /// Asks the coordinator of a state, on whichever broker. Waits up to `max_wait` for one that is
-    /// moving or loading.
+    /// Sends a request to the share coordinator for its key, on any broker. Retries for up to `max_wait` while the
+    /// coordinator is moving or loading.
     pub async fn ask(&self, request: &Request, max_wait: Duration) -> Reply {
         let asked_at = Instant::now();
         loop {
@@ -81,13 +81,14 @@ impl ShareStateService {
         }
     }
 
-    /// Stores that a group reads partitions from their first offsets. Returns those that have a start
-    /// offset now; the group asks again for the others.
+    /// Stores a start offset of 0 for a group's new partitions. Returns the partitions that now have a start offset;
+    /// the group retries the others.
     pub(super) async fn initialize(self, asked: NewSharePartitions) -> NewSharePartitions {
-        let (this, group) = (&self, &asked.group_id);
+        let this = &self;
+        let group = &asked.group_id;
         let each = stream::iter(asked.partitions).map(|(topic, partition)| async move {
             match this.start_at_first_offset(Key { topic, partition, group: group.clone() }).await {
-                // A leader or an administrator was faster.
+                // A fenced epoch means that a leader or an administrator wrote the state first.
                 Ok(()) | Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => Some((topic, partition)),
                 Err(error) => {
                     tracing::debug!(%group, %topic, partition, %error, "a share group's new partition is not initialized yet");
@@ -112,18 +113,18 @@ impl ShareStateService {
         Ok(())
     }
 
-    /// The lock under which `__share_group_state` is created, with the time of the last complaint that it cannot be.
+    /// The lock for creating `__share_group_state`. The value is when a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
 
-    /// Refuses all waiting requests and stops the tasks.
+    /// Rejects all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }
 }
 
-/// Whether the coordinator cannot be asked now, but the same request may succeed later.
+/// Whether the coordinator is unavailable for now, so that a retry may succeed.
 pub fn is_temporary(error: ErrorCode) -> bool {
     matches!(
         error,

@@ -15,11 +15,11 @@ use super::shard_driver::ShardDriver;
 pub(super) enum Shell<M: Machine> {
     /// Tasks on this runtime read logs, wait for commits, keep time and ask other brokers.
     Running(Handle, Arc<CallSender<M>>),
-    /// Nothing happens unless [`stepped`](super::stepped) says so.
+    /// Work is queued until a simulation runs it through [`stepped`](super::stepped).
     Stepped(Box<Mutex<PendingWork<M>>>),
 }
 
-/// What tasks would do, in the order in which they would have been started.
+/// The queued background work of a simulation, in the order in which tasks would have been spawned.
 pub(super) struct PendingWork<M: Machine> {
     pub rng: StdRng,
     pub loads: Vec<Arc<ShardDriver<M>>>,
@@ -72,7 +72,7 @@ impl<M: Machine> Shell<M> {
         }
     }
 
-    /// Runs something that needs random numbers.
+    /// Calls `run` with the thread's random generator, or with the seeded generator of a simulation.
     pub fn with_rng<T>(&self, run: impl FnOnce(&mut dyn Rng) -> T) -> T {
         match self {
             Shell::Running(..) => run(&mut rand::rng()),

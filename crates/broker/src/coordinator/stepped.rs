@@ -1,6 +1,6 @@
 //! Coordinators without tasks, clocks or random numbers of their own, for simulations.
 //!
-//! Only the shell differs from what ships. A simulation does by hand what tasks do, in any order:
+//! Only the shell differs from production. A simulation calls these methods in any order, instead of running tasks:
 //!
 //! | call | instead of the task that |
 //! |---|---|
@@ -37,7 +37,7 @@ pub type SteppedTransactions = SteppedCoordinator<transactions::Transactions>;
 /// The share coordinator of a simulated broker.
 pub type SteppedShareStates = SteppedCoordinator<share_state::ShareState>;
 
-/// What a simulated broker coordinates of one kind.
+/// A simulated broker's coordinator for the state machine `M`.
 pub struct SteppedCoordinator<M: Machine> {
     runtime: Arc<Runtime<M>>,
     loads: Vec<Load<M>>,
@@ -52,14 +52,14 @@ struct Load<M: Machine> {
 }
 
 enum LoadStage {
-    /// The load has not started, and does not before this time if one is given.
+    /// The load has not started. The value is the earliest time for a retry.
     Waits(Option<MonotonicTime>),
     Commits(LoadRange, CommitWait),
     Reads(LoadRange),
     Ended,
 }
 
-/// A shard whose writes are waited for.
+/// A shard that waits for its writes to be committed.
 struct Commit<M: Machine> {
     driver: Arc<ShardDriver<M>>,
     stage: CommitStage,
@@ -86,7 +86,7 @@ impl<M: Machine> PendingCall<M> {
     }
 }
 
-/// A request to a coordinator, whose answer can be polled.
+/// A request to a coordinator, whose response can be polled.
 pub struct PendingRequest<M: Machine> {
     request: M::Request,
     version: i16,
@@ -96,7 +96,7 @@ pub struct PendingRequest<M: Machine> {
 }
 
 impl SteppedGroups {
-    /// What a request has to wait for before it is put to the coordinator, as in [`CoordinatorService::ask`].
+    /// The leadership confirmation that a request must wait for, if any, as in [`CoordinatorService::ask`].
     pub fn proof_of_leadership(
         &self,
         request: &groups::Request,
@@ -108,7 +108,7 @@ impl SteppedGroups {
     /// See [`CoordinatorService::begin_verification`].
     ///
     /// # Errors
-    /// The request will be refused with this error.
+    /// The error with which to reject the request.
     pub fn begin_verification(
         &self,
         request: &groups::Request,
@@ -117,7 +117,7 @@ impl SteppedGroups {
         self.service().begin_verification(request, producer)
     }
 
-    /// Puts a request to the coordinator, with a verification if it writes in a transaction.
+    /// Submits a request, with a verification if the request writes in a transaction.
     pub fn ask(
         &mut self,
         request_context: &RequestContext,
@@ -125,11 +125,12 @@ impl SteppedGroups {
         verification: Option<&Verification>,
     ) -> PendingRequest<Groups> {
         let service = self.service();
-        let (timeout, response) = (service.timeout(&request), service.put(request_context, &request, verification));
+        let timeout = service.timeout(&request);
+        let response = service.put(request_context, &request, verification);
         self.question(request_context, request, groups::Request::rejection, response, timeout)
     }
 
-    /// Appends the marker that ends a producer's transaction in a partition of `__consumer_offsets`. Returns its commit.
+    /// Appends a transaction marker to a partition of `__consumer_offsets`. Returns a wait for the marker's commit.
     ///
     /// # Errors
     /// As [`CoordinatorService::end_transaction`].
@@ -151,7 +152,7 @@ impl SteppedGroups {
 }
 
 impl SteppedTransactions {
-    /// What a request has to wait for before it is put to the coordinator.
+    /// The leadership confirmation that a request must wait for, if any.
     pub fn proof_of_leadership(
         &self,
         request: &transactions::Request,
@@ -161,7 +162,7 @@ impl SteppedTransactions {
         replicas.manager().proof_of_leadership(driver.at)
     }
 
-    /// Puts a request about one transactional id to the coordinator, as in [`TransactionService::ask`](super::TransactionService::ask).
+    /// Submits a request for one transactional ID, as in [`TransactionService::ask`](super::TransactionService::ask).
     pub fn ask(
         &mut self,
         request_context: &RequestContext,
@@ -178,7 +179,7 @@ impl SteppedTransactions {
 }
 
 impl SteppedShareStates {
-    /// What a request has to wait for before it is put to the coordinator.
+    /// The leadership confirmation that a request must wait for, if any.
     pub fn proof_of_leadership(
         &self,
         request: &share_state::Request,
@@ -188,7 +189,7 @@ impl SteppedShareStates {
         replicas.manager().proof_of_leadership(driver.at)
     }
 
-    /// Puts a request to the coordinator, as in [`ShareStateService::ask_here`](super::ShareStateService::ask_here).
+    /// Submits a request, as in [`ShareStateService::ask_here`](super::ShareStateService::ask_here).
     pub fn ask(
         &mut self,
         request_context: &RequestContext,
@@ -204,8 +205,7 @@ impl SteppedShareStates {
 }
 
 impl<M: Machine> SteppedCoordinator<M> {
-    /// A coordinator without shards over these replicas; `rng` makes its random numbers. Requests that depend on commits
-    /// alone are given up after `response_timeout`.
+    /// Creates a coordinator without shards. Requests that wait only for commits time out after `response_timeout`.
     pub fn new(
         config: M::Config,
         response_timeout: Duration,
@@ -221,7 +221,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         SteppedCoordinator { runtime, loads: Vec::new(), commits: Vec::new(), calls: Vec::new() }
     }
 
-    /// Takes a change of the metadata, after the replicas: see [`CoordinatorService::publish`].
+    /// Applies a metadata delta, as [`CoordinatorService::publish`] does.
     pub fn publish(&mut self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.runtime.publish(delta, image);
         self.collect();
@@ -251,7 +251,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         std::mem::take(&mut self.calls)
     }
 
-    /// Gives a shard the answer to its call.
+    /// Passes the result of a call to the shard that made the call.
     pub fn responded(&mut self, call: PendingCall<M>, response: M::CallResult) {
         call.0.driver.responded(call.0.incarnation, response);
         self.collect();
@@ -294,7 +294,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         self.runtime.drivers().iter().filter_map(|driver| driver.next_deadline()).min()
     }
 
-    /// Shows each loaded partition with its leader epoch, how often it was loaded again, and its state.
+    /// Calls `look` with each loaded partition, its leader epoch, its number of reloads and its state.
     pub fn inspect(&self, mut look: impl FnMut(TopicIdPartition, LeaderEpoch, u64, &M::State)) {
         for driver in self.runtime.drivers() {
             driver.inspect(|incarnation, state| {
@@ -305,7 +305,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         }
     }
 
-    /// Takes the work that tasks would have been started for.
+    /// Takes the background work that the shell has queued.
     fn collect(&mut self) {
         let Shell::Stepped(work) = &self.runtime.shell else { return };
         let mut work = work.lock();
@@ -317,7 +317,7 @@ impl<M: Machine> SteppedCoordinator<M> {
 
 impl<M: Machine> Drop for SteppedCoordinator<M> {
     fn drop(&mut self) {
-        // Drivers and the runtime refer to each other.
+        // Break the reference cycle between the drivers and the runtime.
         self.runtime.shutdown();
         self.collect();
     }
@@ -326,7 +326,8 @@ impl<M: Machine> Drop for SteppedCoordinator<M> {
 impl<M: Machine> Load<M> {
     fn advance(&mut self, runtime: &Runtime<M>, replicas: &SteppedReplicas) {
         let now = runtime.now().monotonic;
-        let (at, leader_epoch) = (self.driver.at, self.driver.leader_epoch);
+        let at = self.driver.at;
+        let leader_epoch = self.driver.leader_epoch;
         loop {
             if self.driver.is_retired() {
                 self.stage = LoadStage::Ended;
@@ -375,7 +376,8 @@ impl<M: Machine> Commit<M> {
                 CommitStage::Begins | CommitStage::Pauses(_) => match self.driver.next_uncommitted() {
                     None => CommitStage::Ended,
                     Some(newest) => {
-                        let (at, epoch) = (self.driver.at, self.driver.leader_epoch);
+                        let at = self.driver.at;
+                        let epoch = self.driver.leader_epoch;
                         match replicas.wait_for_commit(at, epoch, newest.last_offset) {
                             Ok(wait) => CommitStage::Waits(newest, wait),
                             Err(error) => self.ended(newest, Err(error), now),
@@ -408,7 +410,7 @@ impl<M: Machine> Commit<M> {
 }
 
 impl<M: Machine> PendingRequest<M> {
-    /// The answer, once it is there.
+    /// Returns the response once it is ready, or a rejection after the timeout.
     pub fn poll(&mut self, now: MonotonicTime) -> Option<M::Reply> {
         let response = match &mut self.response {
             Ok(response) => response.take()?,

@@ -45,9 +45,10 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
         let timer = &live.timer;
         // The task is awake: deadlines that its own ticks set need not wake it.
         timer.wakes_at_ms.store(0, Ordering::Release);
-        let (now, drivers) = (live.now().monotonic, live.drivers());
+        let now = live.now().monotonic;
+        let drivers = live.drivers();
         drivers.iter().for_each(|driver| driver.tick(now));
-        // From here on an earlier deadline wakes it. Those that were set during the ticks are read now.
+        // From here on, an earlier deadline wakes the task. Deadlines set during the ticks are read below.
         timer.wakes_at_ms.store(u64::MAX, Ordering::Release);
         for driver in drivers {
             timer.lower_to(driver.next_deadline());

@@ -20,13 +20,14 @@ use super::{CoordinatorService, MarkerWriter, RequestContext, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
-/// How long an answer is waited for. Clients ask again.
+/// How long a request waits for its shard's response. Clients retry after a timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long Produce and TxnOffsetCommit wait for a coordinator that moves.
 const MOVING: Duration = Duration::from_secs(3);
-/// How long they wait for the producer's last transaction to end. The coordinator itself waits for a part of that.
+/// How long Produce and TxnOffsetCommit wait for the producer's previous transaction to end, including the time that
+/// the coordinator itself waits.
 const ENDING: Duration = Duration::from_secs(1);
-/// The pause before a coordinator is asked again, unless the metadata changes before.
+/// The backoff between requests to a coordinator. A metadata update ends the backoff early.
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// The transaction coordinator of this broker, and its client for those of other brokers. Cheap to
@@ -38,7 +39,7 @@ pub struct TransactionService {
     peers: Peers,
     markers: MarkerWriter,
     elsewhere: Arc<Batches<AddPartitions>>,
-    /// Held while `__transaction_state` is being created, so that it is asked for once.
+    /// Held while `__transaction_state` is being created, so that only one creation request is sent.
     creation: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -53,12 +54,12 @@ pub struct TransactionOverview {
     pub oldest: Duration,
 }
 
-/// Gives an id that no producer of the cluster has had.
+/// Allocates a producer ID that is unique in the cluster.
 pub type NewProducerId = dyn Fn() -> BoxFuture<'static, Result<ProducerId, ErrorCode>> + Send + Sync;
 
 impl TransactionService {
-    /// A coordinator without transactions; [`TransactionService::publish`] tells it which partitions are its own. Its tasks
-    /// run on `tokio`.
+    /// A coordinator without transactions; [`TransactionService::publish`] tells it which partitions are its own. Its
+    /// tasks run on `tokio`.
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
@@ -90,20 +91,20 @@ impl TransactionService {
         &self.peers
     }
 
-    /// Takes a change of the cluster's metadata, after the replicas.
+    /// Applies a metadata delta. Publish the delta to the replica manager first.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.peers.publish(image);
         self.runtime.publish(delta, image);
     }
 
-    /// Whether transactions are served: not before every broker of the cluster can take part in them.
+    /// Whether transactions are enabled, which requires that every broker supports them.
     pub fn is_served(&self) -> bool {
         let image = self.peers.image();
         !image.brokers.is_empty() && features::brokers_without(&image, features::TRANSACTION_VERSION).is_empty()
     }
 
-    /// Asks the coordinator of a transactional id, if it is this broker. One that was just elected is waited for: clients would
-    /// pause for longer.
+    /// Handles a request if this broker coordinates its transactional ID. Waits for a newly elected coordinator to
+    /// load, because clients would back off for longer.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let Some(id) = request.transactional_id() else { return request.rejection(ErrorCode::InvalidRequest) };
         self.runtime.wait_for_shard(id).await;
@@ -155,7 +156,7 @@ impl TransactionService {
     /// All transactions that this broker coordinates.
     ///
     /// # Errors
-    /// Some of them are not loaded yet.
+    /// A shard is still loading, or did not respond.
     pub async fn list(
         &self,
         request_context: &RequestContext,
@@ -167,7 +168,7 @@ impl TransactionService {
         for driver in self.runtime.drivers() {
             match self.runtime.ask(&driver, request_context, &request, Some(RESPONSE_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
-                // It moved away meanwhile: its new coordinator lists it.
+                // The partition has moved, so its new coordinator lists its transactions.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(error) => return Err(error),
                 Ok(_) => return Err(ErrorCode::UnknownServerError),
@@ -176,9 +177,10 @@ impl TransactionService {
         Ok(transactions)
     }
 
-    /// Counts what is open, without waiting for anything. Partitions that are being loaded are left out.
+    /// Counts open and ending transactions without waiting. Skips partitions that are loading.
     pub fn overview(&self) -> TransactionOverview {
-        let (mut overview, now) = (TransactionOverview::default(), self.runtime.now().wall);
+        let mut overview = TransactionOverview::default();
+        let now = self.runtime.now().wall;
         let mut count = |transaction: &Transaction| {
             match transaction.status {
                 Status::Ongoing => overview.open += 1,
@@ -194,12 +196,12 @@ impl TransactionService {
         overview
     }
 
-    /// The lock under which `__transaction_state` is created, with the time of the last complaint that it cannot be.
+    /// The lock for creating `__transaction_state`. The value is when a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
 
-    /// Refuses all waiting requests and stops the tasks.
+    /// Rejects all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }

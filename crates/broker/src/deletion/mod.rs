@@ -1,5 +1,4 @@
-//! Suspends retention, compaction, expiry and the removal of objects while there is a reason to
-//! doubt them.
+//! Suspends retention, compaction, expiry and the removal of objects while they may be unsafe.
 //!
 //! | cause | found by | applies to | ends |
 //! |---|---|---|---|
@@ -34,7 +33,7 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
-/// A broker's part in suspending deletion.
+/// A broker's deletion status and its guarded object storage.
 #[derive(Default)]
 pub struct Deletion {
     pub status: Arc<DeletionStatus>,
@@ -54,7 +53,7 @@ impl Deletion {
     }
 }
 
-/// Runs as long as the broker does.
+/// Exchanges and stores suspensions, and checks for a second writer, until the broker shuts down.
 pub(crate) async fn run(state: Arc<BrokerState>) {
     // No other node may hear from this broker before it has compared its logs with the metadata.
     if state.metadata.subscribe().wait_for(|image| state.broker_status.is_registered_in(image)).await.is_err() {
@@ -70,24 +69,28 @@ pub(crate) async fn run(state: Arc<BrokerState>) {
 
 async fn exchange_regularly(state: &BrokerState) {
     let status = &state.deletion.status;
-    let (mut logged, mut was_outdated, mut pause) = (Vec::new(), true, FIRST_EXCHANGE_INTERVAL);
+    let mut logged = Vec::new();
+    let mut was_outdated = true;
+    let mut pause = FIRST_EXCHANGE_INTERVAL;
     loop {
         if let Err(error) = exchange(state, EXCHANGE_TIMEOUT).await {
             tracing::debug!("cannot check whether deletion is suspended: {error}");
         }
         log_changes(&mut logged, &status.findings());
-        if std::mem::replace(&mut was_outdated, status.is_metadata_outdated()) && !was_outdated {
+        let is_outdated = status.is_metadata_outdated();
+        if was_outdated && !is_outdated {
             let replicas = state.replicas.clone();
             if let Err(error) = tokio::task::spawn_blocking(move || replicas.set_retained_aside()).await {
                 tracing::error!("the replicas that were moved to other brokers were not set aside: {error}");
             }
         }
+        was_outdated = is_outdated;
         tokio::time::sleep(pause).await;
         pause = if status.knows_time() { EXCHANGE_INTERVAL } else { (pause * 5 / 4).min(EXCHANGE_INTERVAL) };
     }
 }
 
-/// Logs the first finding of each cause, and the end of the last one.
+/// Logs the first finding of each cause, and logs when deletion resumes.
 fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
     let had_any = !logged.is_empty();
     logged.retain(|cause| findings.iter().any(|finding| finding.cause == *cause));
@@ -103,9 +106,10 @@ fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
     }
 }
 
-/// Sends this broker's clock and suspensions to the active controller, and takes the cluster's.
+/// Sends this broker's clock and suspensions to the active controller, and merges the cluster's suspensions.
 pub(crate) async fn exchange(state: &BrokerState, timeout: Duration) -> Result<(), String> {
-    let (status, sent) = (&state.deletion.status, Instant::now());
+    let status = &state.deletion.status;
+    let sent = Instant::now();
     let reply = state.controller.check_deletion(status.suspensions(), timeout).await.map_err(|it| it.to_string())?;
     // The time in the reply is wrong if this process was paused meanwhile.
     if sent.elapsed() <= 2 * timeout {
@@ -140,9 +144,10 @@ async fn store_off_thread(state: &Arc<BrokerState>) -> Result<(), String> {
     tokio::task::spawn_blocking(move || store(&state)).await.map_err(|error| error.to_string())?
 }
 
-/// Confirms the suspensions of the whole cluster. Returns the findings from before.
+/// Confirms the suspensions of the whole cluster. Returns the findings before the confirmation.
 pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, String> {
-    let (deletion, unreachable) = (&state.deletion, |why| format!("no active controller responds: {why}"));
+    let deletion = &state.deletion;
+    let unreachable = |why| format!("no active controller responds: {why}");
     exchange(state, EXCHANGE_TIMEOUT).await.map_err(unreachable)?;
     let findings = deletion.status.findings();
     if !findings.iter().any(|finding| finding.cause.needs_confirmation()) {

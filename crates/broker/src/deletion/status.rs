@@ -24,7 +24,7 @@ pub enum Cause {
 impl Cause {
     pub const ALL: [Cause; 3] = [Cause::Clock, Cause::NewerLogs, Cause::SecondWriter];
 
-    /// Its name in metrics and responses.
+    /// The name of the cause in metrics and responses.
     pub fn name(self) -> &'static str {
         match self {
             Cause::Clock => "clock",
@@ -51,24 +51,24 @@ pub struct Finding {
 pub struct DeletionStatus {
     node_id: BrokerId,
     state: RwLock<State>,
-    /// What the log directories have. Locked while they are written.
+    /// The content last written to the log directories. Locked during a write.
     stored: Mutex<StoredPosition>,
     changed: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// What the log directories had at startup. It is compared with the first image.
+    /// The positions read from the log directories at startup, to compare with the first metadata image.
     found: Vec<Result<StoredPosition, String>>,
     /// The cluster ID and position of the last image.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
-    /// The last known majority's time at some instant.
+    /// The last time that a majority of nodes agreed on, and when this broker received it.
     majority: Option<(WallTime, Instant)>,
-    /// Whether no majority agrees any more.
+    /// Whether the last comparison found no majority of clocks that agree.
     is_split: bool,
     skews: Vec<ClockSkew>,
-    /// From when on objects may be deleted. `None` until the object storage has been checked.
+    /// The earliest time at which objects may be deleted. `None` until object storage has been checked.
     deletes_objects_from: Option<Instant>,
 }
 
@@ -89,19 +89,22 @@ impl DeletionStatus {
         DeletionStatus { node_id, state: RwLock::new(State { found, ..State::default() }), ..DeletionStatus::default() }
     }
 
-    /// Takes each image before the replicas do. `find_newer_log` looks for evidence in the logs, and
-    /// is called for the first image only.
+    /// Records the position of each image, before the replicas get the image. For the first image, suspends deletion if
+    /// a stored position or `find_newer_log` shows that the logs are newer.
     pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
         let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
         let is_first = self.state.read().applied.is_none();
-        let mut evidence = is_first.then(find_newer_log).flatten();
+        let mut evidence = if is_first { find_newer_log() } else { None };
         let mut state = self.state.write();
         for found in std::mem::take(&mut state.found) {
             match found {
                 Ok(stored) if stored.cluster_id == cluster_id => {
                     state.suspensions.merge(suspensions_from_pb(&stored.suspensions));
-                    evidence =
-                        stored.position.and_then(|seen| lost_version(image, self.node_id, seen.into())).or(evidence);
+                    if let Some(seen) = stored.position
+                        && let Some(lost) = lost_version(image, self.node_id, seen.into())
+                    {
+                        evidence = Some(lost);
+                    }
                 }
                 Ok(_) => {}
                 Err(error) => {
@@ -121,8 +124,7 @@ impl DeletionStatus {
         self.state.read().suspensions.clone()
     }
 
-    /// Takes the active controller's reply. `None` stands for a controller of release 0.2.0, which
-    /// does not compare clocks.
+    /// Applies the active controller's response. `None` means a 0.2.0 controller, which does not compare clocks.
     pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
         let own = WallTime::from(SystemTime::now());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
@@ -172,7 +174,7 @@ impl DeletionStatus {
         self.changed.notified().await;
     }
 
-    /// A position is stored together with the suspension that it has caused, so a crash loses neither.
+    /// Writes the position and the suspensions together, so that a crash cannot lose only the suspension.
     pub(super) fn store(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
         let mut stored = self.stored.lock();
         let state = self.state.read();
@@ -193,7 +195,8 @@ impl DeletionStatus {
     pub fn findings(&self) -> Vec<Finding> {
         let state = self.state.read();
         let clocks = state.skews.iter().map(|ClockSkew { node_id, ahead_ms }| {
-            let (seconds, side) = (ahead_ms.unsigned_abs() / 1000, if *ahead_ms > 0 { "ahead of" } else { "behind" });
+            let seconds = ahead_ms.unsigned_abs() / 1000;
+            let side = if *ahead_ms > 0 { "ahead of" } else { "behind" };
             let effect = match state.is_split {
                 false => "the majority's, so this node deletes nothing. Correct its clock",
                 true => "the active controller's, and no majority agrees, so no node deletes. Correct the clocks",
@@ -219,12 +222,15 @@ const REMEDY_OF_NEWER_LOGS: &str =
 const REMEDY_OF_SECOND_WRITER: &str =
     "Make sure that only this cluster uses this remote.storage.url, and check its retention settings";
 
-/// Describes a position of the broker's previous run, unless the image's history contains it.
+/// Describes the loss if `seen`, the position from the broker's previous run, is not in the image's history.
 fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
-    // Below level 4 the image forgets activations, but this run still has to begin after that one.
+    // Below level 4, the image keeps no controller activations. The broker's new registration must still come after the
+    // position of its previous run.
     let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
-    (image.ancestry_of(seen) != Ancestry::Contained || !begins_later)
-        .then(|| format!("it had applied metadata version {}, which is not in the controllers' history", seen.version))
+    if image.ancestry_of(seen) == Ancestry::Contained && begins_later {
+        return None;
+    }
+    Some(format!("it had applied metadata version {}, which is not in the controllers' history", seen.version))
 }
 
 impl DeletionGuard for DeletionStatus {

@@ -1,7 +1,7 @@
-//! The object storage behind a check for a second writer. [`WriterMarker`] has the rules.
+//! Guards object storage with a check for a second writer. [`WriterMarker`] has the rules.
 //!
-//! No object is written before this broker's marker, and none is deleted before a new listing of the
-//! markers. So a broker that has seen an object of a copy also sees the copy's marker.
+//! This broker writes its marker before any object, and lists the markers again before each deletion. So a broker that
+//! has seen an object from a copy of the cluster also sees the copy's marker.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -59,7 +59,8 @@ struct Checks {
 struct Checked {
     /// Whether every marker is known to be this cluster's.
     is_sole_writer: bool,
-    /// Whether this broker's marker is stored. A full bucket rejects it, and only deletions free that.
+    /// Whether this broker's marker is stored. A failure does not block deletions, because full object storage rejects
+    /// the marker and only deletions free space.
     marked: Result<(), BucketError>,
 }
 
@@ -98,7 +99,7 @@ impl GuardedBucket {
     pub async fn check_regularly(&self, is_in_contact: impl Fn() -> bool) {
         loop {
             let outcome = self.check(is_in_contact()).await.and_then(|checked| checked.marked);
-            // Uploads and backups report an outage.
+            // Debug level is enough, because uploads and backups already report an outage.
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
             }
@@ -106,8 +107,8 @@ impl GuardedBucket {
         }
     }
 
-    /// The IDs of all markers, for a confirmation. Without them, a foreign marker has to be confirmed
-    /// again later.
+    /// The IDs of all markers, for a confirmation. Empty if the listing fails, in which case a foreign marker needs
+    /// another confirmation later.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
         let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
@@ -130,7 +131,10 @@ impl GuardedBucket {
     async fn check(&self, is_current: bool) -> Result<Checked, BucketError> {
         let requested = Instant::now();
         let mut checks = self.checks.lock().await;
-        if let Some((_, outcome)) = checks.last.as_ref().filter(|(began, _)| *began > requested && !is_current) {
+        if !is_current
+            && let Some((began, outcome)) = &checks.last
+            && *began > requested
+        {
             return outcome.clone();
         }
         let began = Instant::now();
@@ -148,7 +152,7 @@ impl GuardedBucket {
         let with_own_id = markers.iter().filter(|marker| marker.broker == next.broker).map(|marker| marker.id);
         let has_predecessor = !checks.predecessors.get_or_insert_with(|| with_own_id.collect()).is_empty();
         let Sorted { mut own, mut obsolete, foreign, has_undecided } =
-            self.sort(markers, (&next, &image), checks, is_current);
+            self.sort(markers, &next, &image, checks, is_current);
         if let Some(marker) = foreign.first() {
             let message = format!(
                 "the object storage has a second writer: broker {} of another cluster with the same ID has written to \
@@ -168,7 +172,7 @@ impl GuardedBucket {
             self.is_marked.store(is_needed, Ordering::Release);
             obsolete.append(&mut own);
         }
-        // The predecessor may be the original of which this broker is a copy. It needs time to object.
+        // This broker may be a copy of a predecessor that still runs. Give the predecessor time to contest the marker.
         let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()
@@ -199,11 +203,13 @@ impl GuardedBucket {
     fn sort(
         &self,
         markers: Vec<WriterMarker>,
-        (next, image): (&WriterMarker, &MetadataImage),
+        next: &WriterMarker,
+        image: &MetadataImage,
         checks: &mut Checks,
         is_current: bool,
     ) -> Sorted {
-        let (mut sorted, suspensions) = (Sorted::default(), self.status.suspensions());
+        let mut sorted = Sorted::default();
+        let suspensions = self.status.suspensions();
         let ahead_since = std::mem::take(&mut checks.ahead_since);
         let is_in_place = markers.iter().any(|other| next.is_vouched_for_by(other, image));
         for marker in markers {
@@ -212,7 +218,7 @@ impl GuardedBucket {
             match marker.origin(image) {
                 WriterOrigin::Registered if has_own_id => sorted.own.push(marker),
                 WriterOrigin::Registered => {}
-                // A writer that still runs stores another marker.
+                // A confirmed marker is safe to delete, because a writer that still runs stores a new one.
                 _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
                 WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
@@ -222,7 +228,7 @@ impl GuardedBucket {
                 WriterOrigin::Ahead if !has_own_id => {
                     let since = ahead_since.get(&marker.incarnation).copied().unwrap_or_else(Instant::now);
                     checks.ahead_since.insert(marker.incarnation, since);
-                    // A broker in contact has everything that was committed one session ago.
+                    // A broker in contact with the controllers has all metadata committed a session timeout ago.
                     match is_current && since.elapsed() > 2 * self.session_timeout + self.interval {
                         true => sorted.foreign.push(marker),
                         false => sorted.has_undecided = true,
@@ -235,7 +241,7 @@ impl GuardedBucket {
     }
 }
 
-/// Whether the metadata refers to objects. It does before the first one is written.
+/// Whether the metadata refers to object storage, which it does before the first object is written.
 fn has_objects(image: &MetadataImage) -> bool {
     !image.remote_logs.is_empty()
         || !image.abandoned_prefixes.is_empty()
@@ -261,10 +267,11 @@ impl Bucket for GuardedBucket {
             if keys.is_empty() {
                 return Ok(());
             }
-            match self.check(false).await?.is_sole_writer && self.status.may_delete_objects() {
-                true => self.bucket.delete(keys).await,
-                false => Err(BucketError::Failed("deletion is suspended".to_owned())),
+            let is_sole_writer = self.check(false).await?.is_sole_writer;
+            if !is_sole_writer || !self.status.may_delete_objects() {
+                return Err(BucketError::Failed("deletion is suspended".to_owned()));
             }
+            self.bucket.delete(keys).await
         })
     }
 

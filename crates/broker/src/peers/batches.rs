@@ -12,30 +12,31 @@ use tokio::sync::oneshot;
 
 use super::Peers;
 
-/// After this time a request no longer holds up the next one: what it waits for may be one partition's followers.
+/// After this time a request is considered slow and no longer blocks the next one, because it may be waiting for the
+/// followers of a single partition.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(10);
-/// Requests to one broker that may take longer than that at a time.
+/// The maximum number of slow requests in flight to one broker.
 const MAX_SLOW: usize = 4;
-/// What goes into one request at most.
+/// The maximum number of items in one request.
 const MAX_TOGETHER: usize = 1_000;
-/// What may wait for one broker. More is refused.
+/// The maximum number of items queued for one broker. Further items are rejected.
 const MAX_WAITING: usize = 20_000;
 
-/// Something that is asked of another broker, if possible with others of its kind in one request.
+/// An operation on another broker that can share a request with others of its type.
 pub(crate) trait BatchItem: Sized + Send + Sync + 'static {
     type Output: Send + 'static;
 
-    /// Asks a broker. There is one answer for each item, in their order.
+    /// Sends the items in one request. Returns one result for each item, in order.
     fn ask<'a>(peers: &'a Peers, broker: BrokerId, items: &'a [Self]) -> BoxFuture<'a, Vec<Self::Output>>;
 
-    /// The answer if the broker cannot be asked.
+    /// The item's result if the request fails with `error`.
     fn rejection(&self, error: ErrorCode) -> Self::Output;
 }
 
-/// Items for one request, and who waits for the answers.
+/// The items of one request, and the channels for their results.
 type Together<I> = (Vec<I>, Vec<oneshot::Sender<<I as BatchItem>::Output>>);
 
-/// Collects what is asked of each broker while a request to it is under way.
+/// Batches the items for each broker while a request to that broker is in flight.
 pub(crate) struct Batches<I: BatchItem> {
     peers: Peers,
     tokio: Handle,
@@ -44,7 +45,7 @@ pub(crate) struct Batches<I: BatchItem> {
 
 struct Queue<I: BatchItem> {
     waiting: Vec<(I, oneshot::Sender<I::Output>)>,
-    /// Whether a request is under way that is not slow yet.
+    /// Whether a request is in flight that is not yet considered slow.
     is_asking: bool,
     slow: usize,
 }
@@ -55,7 +56,7 @@ impl<I: BatchItem> Batches<I> {
         Arc::new(Batches { peers, tokio, queues: Mutex::default() })
     }
 
-    /// Asks a broker. A failure is an answer, too.
+    /// Queues an item for a broker and waits for the result. A failure yields [`BatchItem::rejection`].
     pub async fn ask(self: &Arc<Self>, broker: BrokerId, item: I) -> I::Output {
         let response = {
             let mut queues = self.queues.lock();
@@ -72,7 +73,7 @@ impl<I: BatchItem> Batches<I> {
         response.await
     }
 
-    /// Has what waits asked, unless a request is under way that it should wait for.
+    /// Spawns a task to send the queued items, unless they must wait for requests in flight.
     fn start(self: &Arc<Self>, broker: BrokerId, queue: &mut Queue<I>) {
         if !queue.waiting.is_empty() && !queue.is_asking && queue.slow < MAX_SLOW {
             queue.is_asking = true;
@@ -80,19 +81,22 @@ impl<I: BatchItem> Batches<I> {
         }
     }
 
-    /// Asks until nothing waits.
+    /// Sends batches until the queue is empty, or a request is slow and another task takes over.
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));
             let (responses, was_slow) = match tokio::time::timeout(WAIT_TIMEOUT, &mut asked).await {
                 Ok(responses) => (responses, false),
                 Err(_) => {
-                    self.note(broker, |queue| (queue.is_asking, queue.slow) = (false, queue.slow + 1));
+                    self.note(broker, |queue| {
+                        queue.is_asking = false;
+                        queue.slow += 1;
+                    });
                     (asked.await, true)
                 }
             };
             for (response, sender) in responses.into_iter().zip(senders) {
-                // Who asked may have given up.
+                // The caller may have stopped waiting.
                 let _ = sender.send(response);
             }
             if was_slow {
@@ -110,7 +114,7 @@ impl<I: BatchItem> Batches<I> {
         queue.is_asking.then(|| queue.waiting.drain(..together).unzip())
     }
 
-    /// Notes a change of what is under way, and asks on if that is possible now.
+    /// Updates a queue's in-flight state, and sends the next batch if that is now allowed.
     fn note(self: &Arc<Self>, broker: BrokerId, change: impl FnOnce(&mut Queue<I>)) {
         let mut queues = self.queues.lock();
         let queue = queues.entry(broker).or_default();

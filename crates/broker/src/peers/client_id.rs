@@ -20,8 +20,8 @@ pub(crate) fn is_of_broker(image: &MetadataImage, client_id: &str) -> bool {
     split(client_id).is_some_and(|(id, _)| of_broker(image, id) == client_id)
 }
 
-/// The client id as logs and metrics may show it. An incarnation id that this broker does not know
-/// may be that of a broker that has just registered.
+/// Strips the incarnation ID from a client ID, for logs and metrics. Unknown incarnation IDs are stripped too, because
+/// they may belong to a broker that has just registered.
 pub(crate) fn without_incarnation(client_id: &str) -> &str {
     let incarnation = split(client_id).map(|(_, rest)| rest).filter(|rest| rest.parse::<Uuid>().is_ok());
     incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)

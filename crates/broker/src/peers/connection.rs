@@ -5,7 +5,6 @@ use raftsman_types::BrokerId;
 
 use super::PeerError;
 
-/// No answer to another broker is longer.
 const MAX_RESPONSE_BYTES: usize = 100 << 20;
 
 /// A connection to another broker, for one request at a time.
@@ -41,8 +40,8 @@ impl Connection {
         self.exchange.is_broken()
     }
 
-    /// Sends a request and waits for the answer. After an error, or if the future is dropped, the
-    /// connection cannot be used again.
+    /// Sends a request and waits for the response. After an I/O error, or if the future is dropped, the connection
+    /// cannot be reused.
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, PeerError> {
         if !R::KEY.is_extension() && !self.versions.of(R::KEY).is_some_and(|served| served.contains(&version)) {
             return Err(PeerError::Unsupported { broker: self.broker, api: R::KEY, version });

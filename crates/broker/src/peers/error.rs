@@ -4,7 +4,7 @@ use std::time::Duration;
 use raftsman_protocol::{ApiKey, DecodeError, EncodeError};
 use raftsman_types::{BrokerId, ErrorCode};
 
-/// Why another broker gave no answer. Whether it did what it was asked is unknown, unless it was never reached.
+/// Why a request to another broker got no response. The outcome is unknown, unless the request was never sent.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
     #[error("broker {0} is not part of the cluster now")]
@@ -26,7 +26,7 @@ pub enum PeerError {
 }
 
 impl PeerError {
-    /// What Kafka calls it. All but one pass.
+    /// The Kafka error code. Only an encoding failure is permanent.
     pub fn code(&self) -> ErrorCode {
         match self {
             PeerError::Unsupported { .. } => ErrorCode::UnsupportedVersion,

@@ -14,18 +14,18 @@ use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 use super::Peers;
 use super::batches::BatchItem;
 
-/// The version that says how a transaction's epochs count (KIP-1228).
+/// The WriteTxnMarkers version that carries the transaction version (KIP-1228).
 const VERSION: i16 = 2;
-/// How long a broker may take to have markers committed. Then it is asked again.
+/// How long a broker may take to commit markers before the request is retried.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The end of a producer's transaction, for partitions with one leader.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Marker {
-    /// Producer and epoch as the marker has them.
+    /// The producer ID and epoch to write into the marker.
     pub producer: TransactionalProducer,
     pub end: TransactionEnd,
-    /// The leader epoch of the coordinator's partition: a marker of an earlier coordinator is refused.
+    /// The leader epoch of the coordinator's partition, which fences markers from earlier coordinators.
     pub coordinator_epoch: i32,
     /// Whether the epoch is higher than that of the transaction's records (`transaction.version` 2).
     pub bumps_epoch: bool,
@@ -74,7 +74,7 @@ fn encoded(marker: &Marker) -> WritableTxnMarker {
     }
 }
 
-/// What the response says of each marker. A partition that it does not mention has to be asked about again.
+/// Groups the response's results by marker. A missing partition gets a retriable error.
 fn sorted(markers: &[Marker], response: &WriteTxnMarkersResponse) -> Vec<Vec<(Partition, ErrorCode)>> {
     let mut results = HashMap::new();
     for marker in &response.markers {

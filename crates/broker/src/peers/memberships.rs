@@ -15,10 +15,10 @@ use super::batches::BatchItem;
 
 /// The version with TRANSACTION_ABORTABLE (KIP-890).
 const VERSION: i16 = 5;
-/// How long a coordinator may take. It answers by itself before, whatever it waits for.
+/// The request timeout, which exceeds the coordinator's own response timeout.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Whether partitions belong to a producer's transaction; unless it only verifies, the coordinator adds them.
+/// Verifies that partitions belong to a producer's transaction, or adds them to it.
 impl BatchItem for AddPartitions {
     type Output = Vec<(Partition, ErrorCode)>;
 
@@ -71,7 +71,8 @@ fn topics(asked: &AddPartitions) -> Vec<AddPartitionsToTxnTopic> {
         .collect()
 }
 
-/// Answers come in the order of the items. One that is missing or about something else says nothing.
+/// Extracts one item's error codes. A result that is missing, or has another transactional ID, yields a retriable
+/// error.
 fn respond(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
     let result = result.filter(|result| result.transactional_id == asked.transactional_id);
     let topics = result.into_iter().flat_map(|result| result.topic_results);

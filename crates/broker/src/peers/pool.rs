@@ -12,27 +12,27 @@ use tokio::sync::watch;
 use super::PeerError;
 use super::connection::Connection;
 
-/// Connections to a broker that are kept while nothing is asked.
+/// The maximum number of idle connections to each broker.
 const MAX_IDLE: usize = 4;
 
-/// The way to the other brokers of the cluster. Cheap to clone.
+/// A pool of connections to the other brokers. Cheap to clone.
 #[derive(Clone)]
 pub struct Peers {
     own_id: BrokerId,
     security: Security,
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
     idle: Arc<Mutex<HashMap<BrokerId, Vec<Connection>>>>,
-    /// Those that gave no answer when they were last asked. It is logged once.
+    /// The brokers whose last request failed, so that each outage is logged once.
     silent: Arc<Mutex<HashSet<BrokerId>>>,
 }
 
 impl Peers {
-    /// Nobody is dialled before something is asked. [`Peers::publish`] says where the others are.
+    /// Creates a pool that connects on first use. [`Peers::publish`] provides the addresses.
     pub fn new(own_id: BrokerId, security: Security) -> Peers {
         Peers { own_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
     }
 
-    /// Takes the cluster's metadata, before those who ask others are told of it.
+    /// Updates the metadata image. Call this before publishing the image to the users of this pool.
     pub fn publish(&self, image: &Arc<MetadataImage>) {
         self.image.send_replace(Arc::clone(image));
     }
@@ -42,16 +42,16 @@ impl Peers {
         Arc::clone(&self.image.borrow())
     }
 
-    /// As [`Peers::image`], with its changes.
+    /// Subscribes to updates of [`Peers::image`].
     pub fn images(&self) -> watch::Receiver<Arc<MetadataImage>> {
         self.image.subscribe()
     }
 
-    /// Asks a broker in this version of the API. Requests have to be such that asking twice does no harm: over a
-    /// connection that was kept, a broker that has restarted is asked again.
+    /// Sends a request to a broker. The request must be idempotent, because it is sent again if a pooled connection
+    /// fails, as after a broker restart.
     ///
     /// # Errors
-    /// [`PeerError`]. A broker that is fenced meanwhile is not waited for.
+    /// [`PeerError`]. The request fails immediately if the broker becomes fenced.
     pub async fn ask<R: Request>(
         &self,
         broker: BrokerId,
@@ -72,7 +72,7 @@ impl Peers {
         response
     }
 
-    /// Logs when a broker stops to answer, and when it answers again.
+    /// Logs when a broker stops responding, and when it responds again.
     fn note(&self, broker: BrokerId, error: Option<&PeerError>) {
         let mut silent = self.silent.lock();
         match error {
@@ -112,7 +112,7 @@ impl Peers {
         Ok((listener.host.clone(), listener.port))
     }
 
-    /// A connection that nobody uses, unless the broker has closed it or moved.
+    /// Takes an idle connection, discarding connections that are closed or go to an old address.
     fn take(&self, broker: BrokerId, address: &str) -> Option<Connection> {
         let mut idle = self.idle.lock();
         let kept = idle.get_mut(&broker)?;

@@ -10,10 +10,10 @@ use raftsman_types::{BrokerId, ErrorCode};
 
 use super::Peers;
 
-/// How long a coordinator may take.
+/// The timeout for a request to a share coordinator.
 const TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Asks another broker for what a share group has done with a partition, or has it stored there.
+/// Sends a share state request to the share coordinator on another broker.
 pub(crate) async fn ask_share_state(peers: &Peers, broker: BrokerId, request: &Request) -> Reply {
     let Key { group, topic, partition } = request.key.clone();
     match &request.action {
@@ -62,7 +62,7 @@ pub(crate) async fn ask_share_state(peers: &Peers, broker: BrokerId, request: &R
     }
 }
 
-/// An answer that leaves out the partition says nothing.
+/// Converts a partition's error code. A response that omits the partition yields a retriable error.
 fn outcome(error_code: Option<i16>) -> Result<(), ErrorCode> {
     match error_code.map(ErrorCode::from_code) {
         Some(ErrorCode::None) => Ok(()),

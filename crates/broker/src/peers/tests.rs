@@ -24,13 +24,13 @@ use super::{Batches, Marker, PeerError, Peers};
 const OTHER: BrokerId = BrokerId(2);
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Another broker, which serves ApiVersions and WriteTxnMarkers. A test answers its requests.
+/// A fake broker that serves ApiVersions and WriteTxnMarkers. The test provides the responses.
 struct OtherBroker {
     port: u16,
     asked: mpsc::UnboundedReceiver<Asked>,
 }
 
-/// A request for markers, and where its answer goes. Dropping it closes the connection.
+/// A WriteTxnMarkers request and the channel for its response. Dropping this closes the connection.
 struct Asked {
     request: WriteTxnMarkersRequest,
     response: oneshot::Sender<WriteTxnMarkersResponse>,
@@ -79,7 +79,7 @@ async fn serve(mut stream: TcpStream, asked: mpsc::UnboundedSender<Asked>) {
 }
 
 impl Asked {
-    /// Answers for all partitions alike.
+    /// Responds with the same error code for all partitions.
     fn respond(self, error: ErrorCode) {
         let partition =
             |index: &i32| WritableTxnMarkerPartitionResult { partition_index: *index, error_code: error.code() };

@@ -9,8 +9,7 @@ use raftsman_types::Caller;
 
 use super::node::ClientQuotas;
 
-/// The quotas of one user and client id. The default has none. Methods that charge a quota return
-/// the time for which the client has to pause.
+/// The quotas of one user and client ID; unlimited by default. Methods that charge a quota return the throttle time.
 #[derive(Clone, Default)]
 pub struct CallerQuotas(Option<Arc<Limits>>);
 
@@ -19,7 +18,7 @@ struct Limits {
     produce: Option<Quota>,
     fetch: Option<Quota>,
     request_time: Option<Quota>,
-    /// Only for the metrics and the log. The active controller has the tokens.
+    /// The controller mutation quota, only for metrics and logs. The active controller enforces it.
     mutations: Option<Quota>,
 }
 
@@ -31,7 +30,7 @@ impl CallerQuotas {
         CallerQuotas(Some(Arc::new(Limits { node: node.clone(), produce, fetch, request_time, mutations })))
     }
 
-    /// Whether a Produce request of this size would need no pause now.
+    /// Whether a Produce request of this size would pass without throttling now.
     pub(crate) fn fits_produce(&self, bytes: usize) -> bool {
         let quota = self.get(|limits| &limits.produce);
         quota.is_none_or(|(node, quota)| quota.space(node.now()).is_ok_and(|space| space >= bytes as f64))
@@ -45,7 +44,7 @@ impl CallerQuotas {
     /// The bytes of records that a fetch may read, at least 1.
     ///
     /// # Errors
-    /// It may read nothing, and the client has to pause.
+    /// The throttle time, if the fetch quota is exhausted.
     pub(crate) fn fetch_space(&self) -> Result<usize, Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch) else { return Ok(usize::MAX) };
         quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.paused(quota, pause))
@@ -54,19 +53,19 @@ impl CallerQuotas {
     /// Counts records that a fetch has read.
     ///
     /// # Errors
-    /// Others have used up the quota meanwhile. The records are not counted and must not be sent.
+    /// Other fetches have exhausted the quota meanwhile. The records are not counted and must not be sent.
     pub(crate) fn admit_fetch(&self, bytes: usize) -> Result<(), Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Ok(()) };
         quota.admit(node.now(), bytes as f64).map_err(|pause| node.paused(quota, pause))
     }
 
-    /// Counts records that are sent in any case.
+    /// Charges records that are sent even if they exceed the quota.
     pub(crate) fn charge_fetch(&self, bytes: usize) -> Duration {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Duration::ZERO };
         node.paused(quota, quota.charge(node.now(), bytes as f64))
     }
 
-    /// Runs a request and charges the time in its polls. Waiting is free.
+    /// Runs a request and charges the time spent polling it. Time spent waiting is not charged.
     pub(crate) async fn charge_time<T>(&self, mut request: Pin<&mut dyn Future<Output = T>>) -> (T, Duration) {
         let Some((node, quota)) = self.get(|limits| &limits.request_time) else {
             return (request.await, Duration::ZERO);
@@ -82,7 +81,7 @@ impl CallerQuotas {
         (output, node.paused(quota, quota.charge_time(node.now(), busy)))
     }
 
-    /// Runs work that follows the choice of the pause. The client's next request pays for its time.
+    /// Runs and charges work after the throttle time has been chosen, so the charge affects the next request.
     pub(crate) fn charge_time_later<T>(&self, work: impl FnOnce() -> T) -> T {
         let Some((node, quota)) = self.get(|limits| &limits.request_time) else { return work() };
         let began = Instant::now();
@@ -91,7 +90,7 @@ impl CallerQuotas {
         output
     }
 
-    /// Notes the pause that the active controller has put into a response. Returns it.
+    /// Records and returns the throttle time that the active controller has set in a response.
     pub(crate) fn told_by_controller(&self, throttle_time_ms: i32) -> Duration {
         let pause = Duration::from_millis(throttle_time_ms.try_into().unwrap_or(0));
         self.get(|limits| &limits.mutations).map_or(pause, |(node, quota)| node.paused(quota, pause))

@@ -12,7 +12,7 @@ pub(crate) struct ConnectionQuotas {
     node: Arc<ClientQuotas>,
     /// Whether the connection is on the inter-broker listener.
     may_be_broker: bool,
-    /// Whether a request has had a client id like a broker's.
+    /// Whether a request on this connection has used the client ID prefix of brokers.
     has_claimed: bool,
     last: Option<(u64, Caller, CallerQuotas)>,
 }
@@ -25,7 +25,7 @@ impl ConnectionQuotas {
     /// The quotas of a request's caller. Other brokers have none.
     ///
     /// # Errors
-    /// The client only calls itself a broker, with which it got past the quota of its address.
+    /// The client is not a broker, but used a broker's client ID prefix to bypass `connection_creation_rate`.
     pub fn of(&mut self, caller: &Caller) -> Result<CallerQuotas, CloseReason> {
         let Some(generation) = self.node.metadata.quota_generation() else { return Ok(CallerQuotas::default()) };
         if let Some((known, same, quotas)) = &self.last

@@ -30,17 +30,17 @@ impl ClientQuotas {
     /// Counts a new connection.
     ///
     /// # Errors
-    /// Its address is over its quota. It was not counted, and has to wait for this long.
+    /// The throttle time, if the address exceeds its quota. The connection was not counted.
     pub(crate) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
         let Some(quota) = self.of_address(address) else { return Ok(()) };
         quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(MAX_CONNECTION_PAUSE)))
     }
 
-    /// Counts bytes that a client writes in another way than with Produce. Returns how long the
-    /// write has to wait for the client's earlier ones.
+    /// Charges the produce quota for a write that does not use Produce. Returns the throttle time that the client's
+    /// earlier writes have caused.
     ///
     /// # Errors
-    /// It would have to wait for longer than `max_wait`, and was not counted.
+    /// The throttle time exceeds `max_wait`. The write was not charged.
     pub(crate) fn admit_write(&self, caller: &Caller, bytes: usize, max_wait: Duration) -> Result<Duration, Duration> {
         let Some(quota) = self.of_caller(&self.metadata.load(), QuotaKind::Produce, caller) else {
             return Ok(Duration::ZERO);
@@ -66,7 +66,7 @@ impl ClientQuotas {
         MonotonicTime::from_start(self.started.elapsed())
     }
 
-    /// Notes a pause, if it is one, for the metrics and the log. Returns it.
+    /// Records a nonzero throttle time in the metrics and the log. Returns `pause`.
     pub(super) fn paused(&self, quota: &Quota, pause: Duration) -> Duration {
         if !pause.is_zero()
             && let Some(Throttled { kind, subject, .. }) = self.meters.count_pause(self.now(), quota, pause)

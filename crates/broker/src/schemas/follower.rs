@@ -15,22 +15,22 @@ use tokio::time::{Instant, timeout};
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// After this long without questions, the task waits at the leader for new records. A question
-/// cancels that wait, which should not happen for each of many.
+/// After this long without refresh requests, the task long-polls the leader. Each refresh request cancels the long
+/// poll, so the delay avoids one cancellation per request in a burst.
 const QUIET: Duration = Duration::from_millis(20);
-/// A copy that was cut off for this long is loaded again, because compaction may have removed
-/// tombstones that it has not seen.
+/// A copy that has not reached the leader for this long is reloaded, because compaction may have removed tombstones
+/// that the copy has not seen.
 const RELOAD_AFTER: Duration = Duration::from_secs(600);
-/// How long to wait for the controllers' word that there is no `_schemas`.
+/// How long to wait for the controllers to confirm that `_schemas` does not exist.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
 
-/// What the task tells those who need the registry.
+/// The state that the follower task publishes to readers of the registry.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// A whole state, as of the last time that the task reached the end of the log.
+    /// The registry as of the last time that the task reached the log end.
     pub registry: Option<Arc<Registry>>,
-    /// The questions up to this one were asked before that end was looked up, or before the topic
-    /// was found to be unfit.
+    /// The number of the last refresh request that was made before the task looked up the log end, or found the topic
+    /// unusable.
     pub responded: u64,
     pub failure: Option<Unavailable>,
 }
@@ -40,17 +40,20 @@ struct Follower {
     questions: watch::Receiver<u64>,
     images: watch::Receiver<Arc<MetadataImage>>,
     replayed: Replayed,
-    /// When the leader last answered.
+    /// When the leader last responded.
     read_at: Instant,
     /// Whether the last step reached the end of the log.
     is_complete: bool,
 }
 
 pub(super) async fn run(service: SchemaService) {
-    let (questions, images) = (service.0.questions.subscribe(), service.0.metadata.subscribe());
-    let (replayed, read_at) = (Replayed::default(), Instant::now());
+    let questions = service.0.questions.subscribe();
+    let images = service.0.metadata.subscribe();
+    let replayed = Replayed::default();
+    let read_at = Instant::now();
     let mut follower = Follower { service, questions, images, replayed, read_at, is_complete: false };
-    let (mut failing_since, mut is_logged) = (None, false);
+    let mut failing_since = None;
+    let mut is_logged = false;
     loop {
         let asked = *follower.questions.borrow_and_update();
         let Err(failure) = follower.step(asked).await else {
@@ -69,7 +72,8 @@ pub(super) async fn run(service: SchemaService) {
         follower.is_complete = false;
         follower.service.0.progress.send_modify(|progress| {
             if is_unfit {
-                (progress.registry, progress.responded) = (None, asked);
+                progress.registry = None;
+                progress.responded = asked;
             }
             progress.failure = Some(failure);
         });
@@ -89,7 +93,8 @@ impl Follower {
         let topic = location.map(|location| location.at.topic_id);
         if self.replayed.topic != topic || self.read_at.elapsed() > RELOAD_AFTER {
             self.replayed = Replayed { topic, ..Replayed::default() };
-            (self.read_at, self.is_complete) = (Instant::now(), false);
+            self.read_at = Instant::now();
+            self.is_complete = false;
         }
         let is_idle = self.is_complete && service.0.progress.borrow().responded == asked;
         let position = self.replayed.position;
@@ -126,7 +131,7 @@ impl Follower {
         Ok(())
     }
 
-    /// Returns whether the copy is complete.
+    /// Replays the leader's response. Returns whether the copy has reached the log end.
     async fn replay(&mut self, reply: ReadReply, location: Location) -> Result<bool, Unavailable> {
         if reply.has_diverged {
             tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
@@ -143,8 +148,8 @@ impl Follower {
     }
 }
 
-/// Another broker may have created `_schemas` a moment ago. If no controller answers, what this
-/// broker knows has to do.
+/// Waits for the controllers' latest metadata, because another broker may have just created `_schemas`. Falls back to
+/// the local metadata if no controller responds.
 async fn await_current_metadata(service: &SchemaService) {
     if let Ok(Ok(quorum)) = timeout(CONTROLLER_WAIT, service.0.controller.describe_quorum()).await {
         service.0.metadata.wait_for_version(quorum.metadata_version, CONTROLLER_WAIT).await;

@@ -18,7 +18,7 @@ use super::leader::{self, ChangeError, READ_WAIT};
 use super::topic::Location;
 use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 
-/// How long a leader that is stopped or cut off goes unnoticed.
+/// The time after which a frozen or unreachable leader is detected.
 const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The connection to the leader.
@@ -36,7 +36,7 @@ impl SchemaService {
     }
 
     /// # Errors
-    /// Why the leader has not answered.
+    /// The leader returned an error, is unreachable or timed out.
     pub(super) async fn read(&self, from: Location, after: Option<Position>, waits: bool) -> Result<ReadReply, String> {
         let reading = async {
             if from.leader == self.0.config.node_id {
@@ -57,8 +57,10 @@ impl SchemaService {
         request: &RestRequest,
     ) -> Result<Response, ChangeError> {
         if leader == self.0.config.node_id {
-            // Panics are contained on the caller's thread, and that must not cover an append.
-            let (service, caller, request) = (self.clone(), caller.clone(), request.clone());
+            // Spawn a task, because the caller's thread contains panics and a panic in an append must be fatal.
+            let service = self.clone();
+            let caller = caller.clone();
+            let request = request.clone();
             let changing = self.0.runtime.spawn(async move { service.change(&caller, &request).await });
             return changing.await.unwrap_or_else(|_| Err(ChangeError::Unknown("the broker is stopping".to_owned())));
         }
@@ -85,7 +87,7 @@ impl SchemaService {
         let channel = match link.as_ref().filter(|link| link.address == address) {
             Some(link) => link.channel.clone(),
             None => {
-                // The connection outlives the runtime of an HTTP listener.
+                // Connect on the broker's runtime, because the connection outlives an HTTP listener's runtime.
                 let _entered = self.0.runtime.enter();
                 let connector = raftsman_net::connector(SILENCE_LIMIT, self.0.config.inter_broker_security.clone());
                 let endpoint = raftsman_net::endpoint(&address).map_err(|error| root_cause(&error))?;

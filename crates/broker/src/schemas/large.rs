@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Callers limit its length with their own permits.
+/// The unbounded job queue. Callers limit its length with their own permits.
 static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
     let (queue, jobs) = mpsc::channel::<Job>();
     let run = move || jobs.into_iter().for_each(|job| _ = contain("work on a large schema or value", job));
@@ -25,7 +25,7 @@ static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
 /// Why the result of [`run`] is missing.
 pub const FAILED: &str = "work on a large schema or value failed: see the broker's log";
 
-/// Skips the work if the receiver is dropped before the work begins.
+/// Queues `work` for the thread. The work is skipped if the receiver is dropped before the work begins.
 pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
     let (sender, receiver) = oneshot::channel();
     // If the job cannot be queued, it is dropped, and the receiver gets an error.
@@ -37,7 +37,7 @@ pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> ones
     receiver
 }
 
-/// Puts a large schema into the cache, ready to check values. Its user reports any error.
+/// Parses and caches a large schema for validation. Errors are reported later, when the schema is used.
 pub fn prepare(registry: &Registry, version: &Version) -> Option<oneshot::Receiver<Option<Arc<Schema>>>> {
     // A producer whose schema is ready must not wait for the large work of others.
     let is_needed = registry.is_large(version) && !registry.is_prepared(version);

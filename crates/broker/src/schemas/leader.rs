@@ -22,15 +22,15 @@ const READ_BYTES: usize = 1 << 20;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// Why a change has no answer.
+/// Why a registry change produced no response.
 #[derive(Debug)]
 pub(super) enum ChangeError {
     NotWritten(String),
-    /// Its records may be committed, now or later.
+    /// The change's records may be committed, now or later.
     Unknown(String),
 }
 
-/// Reads on after a position, or from the start.
+/// Reads `_schemas` after a position, or from the log start. With `waits`, long-polls for new records.
 pub(super) async fn read(
     replicas: &ReplicaManager,
     at: TopicIdPartition,
@@ -54,7 +54,7 @@ async fn read_now(
     if let Some(proof) = replicas.proof_of_leadership(at) {
         proof.over().await;
     }
-    // This fails on a new leader until it knows all that its predecessor has acknowledged.
+    // On a new leader, this lookup fails until all records that the previous leader acknowledged are readable.
     let end = replicas.list_offset(at, LATEST, Isolation::ReadUncommitted, None)?.offset;
     let fetch_offset = match after {
         Some(after) => after.next_offset,
@@ -83,17 +83,19 @@ async fn read_now(
 }
 
 impl SchemaService {
-    /// Decides a request on the whole log, and answers when its records are committed. The future
-    /// may be dropped at any point, because the next change waits for what this one has appended.
+    /// Decides a request against the whole log, and responds once its records are committed. Cancel safe, because the
+    /// next change waits for this change's records to be committed.
     pub(super) async fn change(&self, caller: &Caller, request: &RestRequest) -> Result<Response, ChangeError> {
         let rejected = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
-        let (replicas, deadline) = (&self.0.replicas, Instant::now() + WAIT_TIMEOUT);
+        let replicas = &self.0.replicas;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let writing = timeout_at(deadline, self.0.writing.lock()).await;
         let _writing = writing.map_err(|_| rejected(&"too many changes are waiting"))?;
         let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| rejected(&error))?;
         let Location { at, leader_epoch, .. } =
             location.ok_or_else(|| rejected(&AppendError::UnknownTopicOrPartition))?;
-        // The replica knows of its epoch before the follower does, which would read from the last leader.
+        // Require the same epoch in the replica and the metadata cache. The replica learns of a new epoch first, while
+        // the follower task would still read from the previous leader.
         let log = replicas
             .partition_state(at)
             .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));

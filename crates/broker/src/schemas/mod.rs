@@ -37,7 +37,7 @@ use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::quotas::ClientQuotas;
 
-/// How long a caller waits for a leader. It covers an election after a killed node.
+/// How long a caller waits for a leader: long enough for an election after a node is killed.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failure, unless the metadata changes earlier.
 const RETRY: Duration = Duration::from_millis(200);
@@ -61,13 +61,13 @@ pub enum Unavailable {
 pub struct RegistryMetrics {
     /// Whether the last attempt to catch up with `_schemas` succeeded.
     pub is_available: bool,
-    /// Empty until it is loaded.
+    /// This broker's copy of the registry; empty until loaded.
     pub copy: Arc<Registry>,
     /// How many HTTP requests got each status.
     pub responses: BTreeMap<u16, u64>,
 }
 
-/// A broker's part in the schema registry. Cheap to clone.
+/// The schema registry service of one broker. Cheap to clone.
 #[derive(Clone)]
 pub struct SchemaService(Arc<Shared>);
 
@@ -138,11 +138,11 @@ impl SchemaService {
         self.0.progress.borrow().registry.clone()
     }
 
-    /// A state with all that was acknowledged before this call. It is empty if there is no
-    /// `_schemas`. Concurrent calls share one question to the leader.
+    /// Returns a registry with all changes that were acknowledged before this call, or an empty registry if `_schemas`
+    /// does not exist. Concurrent calls share one request to the leader.
     ///
     /// # Errors
-    /// No leader has answered for some seconds, or the topic cannot hold a registry.
+    /// No leader responded in time, or the topic cannot hold a registry.
     pub async fn fresh(&self) -> Result<Arc<Registry>, Unavailable> {
         self.fresh_within(WAIT_TIMEOUT).await
     }
@@ -161,7 +161,7 @@ impl SchemaService {
             question = *count;
         });
         let mut progress = self.0.progress.subscribe();
-        // After a timeout, too, the progress says how it ended.
+        // A timeout is ignored here, because `progress` holds the outcome either way.
         drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.responded >= question)).await);
         let progress = progress.borrow();
         match (&progress.failure, &progress.registry) {
@@ -185,7 +185,7 @@ impl SchemaService {
         })
     }
 
-    /// A refusal is not logged.
+    /// Whether the caller may read the subject. A denial is not logged.
     pub fn may_read(&self, caller: &Caller, subject: &Subject) -> bool {
         let (operation, topic) = permissions::needed(Right::Read, subject.as_str());
         let resource = raftsman_metadata::Resource::Topic(topic);
@@ -195,7 +195,7 @@ impl SchemaService {
     /// Runs work that may take long, and that changes nothing, on another thread.
     ///
     /// # Errors
-    /// It panicked, or the broker is stopping.
+    /// The work panicked, or the broker is shutting down.
     async fn compute<T: Send + 'static>(
         &self,
         threads: &Arc<Semaphore>,

@@ -5,7 +5,7 @@ use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_schemas::registry::Right;
 use raftsman_types::Caller;
 
-/// The operation that a right on a subject needs, and the name of the topic.
+/// The ACL operation and the topic name that a permission on a subject maps to.
 pub(super) fn needed(right: Right, subject: &str) -> (Operation, &str) {
     let operation = match right {
         Right::Read | Right::ReadSettings => Operation::Describe,
@@ -16,17 +16,18 @@ pub(super) fn needed(right: Right, subject: &str) -> (Operation, &str) {
     (operation, subject.strip_suffix("-value").or(subject.strip_suffix("-key")).unwrap_or(subject))
 }
 
-/// The rights of the caller of one request.
+/// The permissions of one request's caller.
 pub(super) struct Permissions<'a> {
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub caller: &'a Caller,
-    /// What the request names. Only its refusal is logged, and not what a list leaves out.
+    /// The permission and subject that the request names. Only this denial is logged, not subjects filtered from a
+    /// list.
     pub asked: Option<(Right, Option<&'a str>)>,
 }
 
 impl Permissions<'_> {
-    /// Without a subject it is about the whole registry or a context, whose settings all may read.
+    /// Checks a permission. No subject means the whole registry or a context, whose settings anyone may read.
     pub fn allow(&self, right: Right, subject: Option<&str>) -> bool {
         let (operation, resource) = match (subject.map(|subject| needed(right, subject)), right) {
             (Some((operation, topic)), _) => (operation, Resource::Topic(topic)),

@@ -19,19 +19,19 @@ use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 /// A larger body is not parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
 const LARGE_BODY_BYTES: usize = 256 << 10;
-/// How long the answer to a committed change waits for this broker's copy.
+/// How long the response to a committed change waits for this broker's copy to catch up.
 const READ_BACK: Duration = Duration::from_secs(1);
-/// The client id by which quotas know the registry's clients.
+/// The client ID under which quotas apply to the registry's clients.
 const CLIENT_ID: &str = "raftsman-schema-registry";
 
 #[derive(Debug, Clone, Default)]
 pub struct RestRequest {
     pub method: String,
-    /// As it stands in the URL, like the query.
+    /// The path as it appears in the URL. Neither the path nor the query is decoded.
     pub path: String,
     pub query: String,
     pub body: Bytes,
-    /// Whether the client accepts fields that older ones fail on.
+    /// Whether the client accepts response fields that break older clients.
     pub extended: bool,
 }
 
@@ -47,7 +47,7 @@ impl From<Unavailable> for Response {
 }
 
 impl SchemaService {
-    /// Answers a request with the caller's rights. The future may be dropped at any point.
+    /// Handles a request with the caller's permissions. Cancel safe.
     pub async fn serve(&self, caller: &Caller, rest: RestRequest) -> Response {
         self.try_serve(caller, &rest).await.unwrap_or_else(|rejection| rejection)
     }
@@ -65,7 +65,7 @@ impl SchemaService {
                 match self.fresh_unless_failing().await {
                     Ok(fresh) => copy = fresh,
                     Err(failure) if copy.has_contexts() => return Err(failure.into()),
-                    // With one context an id has one meaning, and consumers go on without a leader.
+                    // With a single context, schema IDs are unambiguous, so consumers can continue without a leader.
                     Err(_) => {}
                 }
             }
@@ -78,7 +78,8 @@ impl SchemaService {
                 return Ok(response);
             }
         }
-        // Most registrations repeat a known schema. They and refusals need no turn at the leader.
+        // Decide locally first: most registrations repeat a known schema, and neither they nor rejections need to queue
+        // at the leader.
         let fresh = self.fresh().await?;
         self.report_hidden_id(&fresh, caller, &request);
         let decision = self.decide_on(threads, fresh, caller, request).await?;
@@ -87,15 +88,14 @@ impl SchemaService {
         }
         self.await_quota(caller, &decision.records).await?;
         let response = self.write(caller, rest).await?;
-        // So that the client's next request finds a deletion in this copy, too.
+        // Catch up, so that the client's next request sees even a deletion in this broker's copy.
         if !matches!(timeout(READ_BACK, self.fresh()).await, Ok(Ok(_))) {
             tracing::debug!("a change of the schema registry is not read back yet");
         }
         Ok(response)
     }
 
-    /// A schema that its caller may not read is answered as unknown. The operator learns of the
-    /// refusal from the log.
+    /// Logs the denial of a lookup by schema ID for the operator. The caller is only told that the schema is unknown.
     fn report_hidden_id(&self, registry: &Registry, caller: &Caller, request: &Request) {
         let authorizer = &self.0.config.authorizer;
         if authorizer.is_configured()
@@ -106,22 +106,24 @@ impl SchemaService {
         }
     }
 
-    /// What a change writes counts towards the caller's `producer_byte_rate`.
+    /// Charges a change's records to the caller's `producer_byte_rate`, and waits for the throttle time.
     async fn await_quota(&self, caller: &Caller, records: &[Record]) -> Result<(), Response> {
         let bytes =
             records.iter().map(|record| record.key.len() + record.value.as_ref().map_or(0, |it| it.len())).sum();
         let admitted = self.0.quotas.admit_write(&caller.with_client_id(Some(CLIENT_ID)), bytes, WAIT_TIMEOUT);
         let pause = admitted.map_err(|pause| {
-            let (user, seconds) = (&caller.principal, pause.as_secs());
+            let user = &caller.principal;
+            let seconds = pause.as_secs();
             Response::error(429, 429, &format!("{user} exceeds its producer_byte_rate: try again in {seconds} s"))
         })?;
         sleep(pause).await;
         Ok(())
     }
 
-    /// Has the leader decide, and follows a change of leaders.
+    /// Forwards a change to the leader of `_schemas`, and retries across leader changes.
     async fn write(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
-        let (deadline, mut images) = (Instant::now() + WAIT_TIMEOUT, self.0.metadata.subscribe());
+        let deadline = Instant::now() + WAIT_TIMEOUT;
+        let mut images = self.0.metadata.subscribe();
         let mut may_be_written = false;
         loop {
             let location = locate(&images.borrow_and_update().clone(), &self.0.config);
@@ -139,7 +141,7 @@ impl SchemaService {
                 Err(failure) => ChangeError::NotWritten(failure.to_string()),
             };
             may_be_written |= matches!(failure, ChangeError::Unknown(_));
-            // Any other change has the same effect and answer if it is made twice.
+            // Only DELETE is unsafe to retry. Any other change has the same effect and response when repeated.
             if (may_be_written && rest.method == "DELETE") || Instant::now() >= deadline {
                 let (ChangeError::NotWritten(why) | ChangeError::Unknown(why)) = failure;
                 return Err(match may_be_written {
@@ -163,7 +165,7 @@ impl SchemaService {
         self.compute(threads, rest.body.len() > LARGE_BODY_BYTES, move || parse(&rest)).await?
     }
 
-    /// [`decide`](Self::decide) on one of these threads.
+    /// Runs [`decide`](Self::decide) on a blocking thread, with a permit from `threads`.
     pub(super) async fn decide_on(
         &self,
         threads: &Arc<Semaphore>,
@@ -171,12 +173,14 @@ impl SchemaService {
         caller: &Caller,
         request: Arc<Request>,
     ) -> Result<Decision, Response> {
-        let (service, caller) = (self.clone(), caller.clone());
+        let service = self.clone();
+        let caller = caller.clone();
         self.compute(threads, request.is_large(&registry), move || service.decide(&registry, &caller, &request)).await
     }
 
     fn decide(&self, registry: &Registry, caller: &Caller, request: &Request) -> Decision {
-        let (authorizer, image) = (&self.0.config.authorizer, &self.0.metadata.load());
+        let authorizer = &self.0.config.authorizer;
+        let image = &self.0.metadata.load();
         let permissions = Permissions { authorizer, image, caller, asked: request.right() };
         decide(registry, request, &|right, subject| permissions.allow(right, subject))
             .within_memory(registry, self.0.config.memory.schemas)

@@ -9,8 +9,8 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
-/// A broker with the registry's listener registers this among its features, where all releases
-/// store unknown names. Its only level is 0, so it cannot be finalized.
+/// The feature that a broker with a registry listener registers. All releases store unknown feature names. The only
+/// level is 0, so the feature cannot be finalized.
 pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
 
 /// The partition of `_schemas`, and its leader.
@@ -21,10 +21,10 @@ pub(super) struct Location {
     pub leader_epoch: LeaderEpoch,
 }
 
-/// `None` if there is no such topic.
+/// Finds the leader of `_schemas`. Returns `None` if the topic does not exist.
 pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Option<Location>, Unavailable> {
     let Some(topic) = image.topic_by_name(TOPIC) else { return Ok(None) };
-    // The replicas report a setting that is invalid.
+    // An invalid topic config is not logged here, because the replica manager reports it.
     let settings = image.topic_config(TOPIC, Some(config.node_id), &config.raw);
     let policy = match settings.map(|settings| (settings.cleanup_policy.compact, settings.cleanup_policy.delete)) {
         Ok((true, true)) => "compact,delete",
@@ -33,12 +33,13 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     };
     check_topic(topic.partitions.len(), policy)?;
     let partition = topic.partition(0).ok_or(Unavailable::NoLeader)?;
-    let (leader, leader_epoch) = (partition.leader.ok_or(Unavailable::NoLeader)?, partition.leader_epoch);
+    let leader = partition.leader.ok_or(Unavailable::NoLeader)?;
+    let leader_epoch = partition.leader_epoch;
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// A broker that serves a registry from this topic, so that clients may neither write nor delete
-/// it. A stopped broker counts, because it may come back.
+/// A broker that serves a registry from this topic, in which case clients may neither write to nor delete the topic.
+/// Stopped brokers are included, because they may return.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;

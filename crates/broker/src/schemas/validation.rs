@@ -24,7 +24,7 @@ mod tests;
 /// The most schemas that a connection remembers, counted per topic.
 const MAX_KNOWN: usize = 4096;
 const MAX_SELECTOR_BYTES: usize = 16;
-/// The time that one JSON value may take grows with its size.
+/// Limits the size of a JSON value, because validation time grows with the size.
 const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const MAX_TIME: Duration = Duration::from_secs(5);
@@ -32,12 +32,12 @@ pub const MAX_TIME: Duration = Duration::from_secs(5);
 /// A schema in the keys (0) or values (1) of a topic.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
-/// The schemas that one state of the registry has under the right subjects.
+/// The schemas known to be registered under the required subjects, in one revision of the registry.
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,
-    /// Each with its selector: the first bytes of a payload, which choose a Protobuf message or a
-    /// branch of an Avro union. It is empty if the subject does not depend on that choice.
+    /// Each use of a schema with its selector: the first bytes of a payload, which choose a Protobuf message or a
+    /// branch of an Avro union. The selector is empty if the subject does not depend on that choice.
     uses: BTreeSet<(Use, Vec<u8>)>,
 }
 
@@ -50,12 +50,12 @@ impl KnownSchemas {
         }
     }
 
-    /// `None` if the key or value is not known to have the right subject.
+    /// The selector that matches a key or value. `None` if its schema is not known to have the required subject.
     fn selector(&self, used: Use, framed: &Framed<'_>) -> Option<&[u8]> {
         if self.uses.contains(&(used, Vec::new())) {
             return Some(&[]);
         }
-        // No selector begins with another, so only the last one up to the payload can fit.
+        // No selector is a prefix of another, so only the greatest selector not above the payload can match.
         let beginning: Vec<u8> = framed.bytes().take(MAX_SELECTOR_BYTES).collect();
         let (_, selector) = self.uses.range((used, Vec::new())..=(used, beginning)).next_back()?;
         selects(selector, framed).then_some(selector.as_slice())
@@ -75,13 +75,13 @@ fn parts<'a>(rules: SchemaValidation, record: &RecordView<'a>) -> [(Part, Option
 
 /// Finds out whether all records of a batch have known schemas. It decodes no payload.
 pub struct QuickCheck<'a> {
-    /// `None` if the registry has changed since.
+    /// `None` if the registry has changed since the schemas were cached.
     known: Option<&'a KnownSchemas>,
     topic: TopicId,
     rules: SchemaValidation,
     /// The schema of the last key and of the last value, with its selector.
     last: [Option<(SchemaId, &'a [u8])>; 2],
-    /// The last prefix of a key and of a value that passes whatever follows it.
+    /// For keys and for values, the last prefix (magic byte and schema ID) that is valid with any payload.
     prefixes: [Option<[u8; 5]>; 2],
     pub has_passed: bool,
 }
@@ -111,7 +111,7 @@ impl<'a> QuickCheck<'a> {
         self.inspect_part(value, record);
     }
 
-    /// Nearly every record has the prefix of the one before it, and costs one comparison.
+    /// The fast path: nearly every record has the same prefix as the previous record, and costs one comparison.
     #[inline(always)]
     fn inspect_part(&mut self, (part, checked): (Part, Option<Checked<'_>>), record: &RecordView<'_>) {
         let Some((strategy, data)) = checked else { return };
@@ -145,8 +145,8 @@ pub struct Violation {
     pub fault: Fault,
 }
 
-/// No message names another subject, or quotes a schema that is not under the right one: the
-/// producer may have no right to read it.
+/// Why a key or value is invalid. Messages never reveal other subjects or their schemas, because the producer may lack
+/// permission to read them.
 #[derive(Debug, thiserror::Error)]
 pub enum Fault {
     #[error("names no schema: {0}. The topic validates schemas, so write with a serializer of the schema registry")]
@@ -174,7 +174,7 @@ pub enum Fault {
     TooSlow,
 }
 
-/// Checks all that a topic's settings ask for.
+/// Performs all validation that a topic's settings require.
 pub struct FullCheck<'a> {
     registry: &'a Registry,
     topic: (TopicId, &'a str),
@@ -234,8 +234,10 @@ impl<'a> FullCheck<'a> {
         if !self.rules.decodes_payloads {
             return Ok(());
         }
-        let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
-        let (is_json, checks_formats) = (matches!(*schema, Schema::Json(_)), self.rules.checks_formats);
+        let schema = self.schema(part, strategy, framed.id)?;
+        let payload = framed.payload();
+        let is_json = matches!(*schema, Schema::Json(_));
+        let checks_formats = self.rules.checks_formats;
         if is_json && payload.len() > MAX_JSON_BYTES {
             return Err(Fault::JsonTooLarge(payload.len()));
         }
@@ -252,16 +254,19 @@ impl<'a> FullCheck<'a> {
         checked.map_err(|error| Fault::Payload(framed.id, error))
     }
 
-    /// Returns the payload's selector, unless that is too long to remember.
+    /// Checks that the schema is registered under the required subject. Returns the payload's selector, unless the
+    /// selector is too long to cache.
     fn check_subject(
         &mut self,
         part: Part,
         strategy: SubjectNameStrategy,
         framed: &Framed<'_>,
     ) -> Result<Option<Vec<u8>>, Fault> {
-        let (mut name, mut selector) = (None, Some(Vec::new()));
+        let mut name = None;
+        let mut selector = Some(Vec::new());
         if strategy != SubjectNameStrategy::TopicName {
-            let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
+            let schema = self.schema(part, strategy, framed.id)?;
+            let payload = framed.payload();
             name = Some(schema.record_name(&payload).ok_or(Fault::Unnamed(framed.id))?);
             let mut beginnings = (0..=payload.len().min(MAX_SELECTOR_BYTES)).map(|length| &payload[..length]);
             selector = beginnings.find(|beginning| schema.record_name(beginning).is_some()).map(<[u8]>::to_vec);
@@ -284,7 +289,7 @@ impl<'a> FullCheck<'a> {
         Ok(schema)
     }
 
-    /// The default context if the strategy needs a record name and there is none.
+    /// The required subject, or the default context if the strategy needs a record name and there is none.
     fn subject(&self, part: Part, strategy: SubjectNameStrategy, record_name: Option<String>) -> Subject {
         Subject::of_record(strategy, self.topic.1, part, || record_name).unwrap_or_default()
     }

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use super::ShareService;
 use super::sessions::Member;
 
-/// The share sessions that use a connection. They end when it closes.
+/// The share sessions of a connection, which end when the connection closes.
 #[derive(Default)]
 pub struct ShareConnection {
     sessions: Mutex<HashMap<Member, (ShareService, u64)>>,

@@ -24,19 +24,19 @@ use crate::config::BrokerConfig;
 use crate::coordinator::TopicCreator;
 use crate::peers::Peers;
 
-/// The newest version that names topics.
+/// The newest Produce version that identifies topics by name.
 const PRODUCE_VERSION: i16 = 12;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long metadata of a new topic is waited for.
 const CREATION: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
-/// About how much is read and written at a time.
+/// The approximate size of each read and write.
 const PORTION_BYTES: usize = 1 << 20;
 
 /// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
     node_id: BrokerId,
-    /// The values of the node's file, which dynamic settings override.
+    /// This field and the next two come from `server.properties`. Dynamic configs override them.
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
@@ -73,7 +73,8 @@ impl DeadLetterTopics {
         }
     }
 
-    /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow it.
+    /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow
+    /// it.
     async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, DeadLetterError> {
         let image = self.peers.image();
         let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).unwrap_or_default();
@@ -185,7 +186,8 @@ fn name_of(image: &MetadataImage, driver: &Driver) -> String {
 }
 
 impl Driver {
-    /// Writes all dead letters and finishes them. Those that cannot be written because of settings are given up, as in Kafka.
+    /// Writes all dead letters and archives their records. As in Kafka, records are archived without a dead letter if
+    /// the configuration prevents the write.
     pub(super) async fn archive(self: Arc<Self>) {
         let mut pause = BACKOFF.initial;
         while let Some((letters, change)) = self.next_dead_letters() {
@@ -196,7 +198,8 @@ impl Driver {
             if self.stored(change).await.is_err() {
                 continue;
             }
-            let (group, partition) = (&self.key.group, self.at);
+            let group = &self.key.group;
+            let partition = self.at;
             let (last, written) = self.write(&letters).await;
             match written {
                 Ok(()) => pause = BACKOFF.initial,
@@ -215,7 +218,7 @@ impl Driver {
         }
     }
 
-    /// Writes as many dead letters as fit into a batch. Returns the offset of the last one that the result is about.
+    /// Writes as many dead letters as fit into a batch. Returns the last offset that the result covers.
     async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), DeadLetterError>) {
         match self.next_batch(letters).await {
             Ok((to, batch, last)) => (last, self.shared.dead_letters.produce(&to, batch).await),
@@ -244,7 +247,7 @@ impl Driver {
             let original = originals.binary_search_by_key(&offset, |record| record.offset).ok();
             let mut letter = compose(offset, original.and_then(|position| originals.get(position)));
             if size_of(&letter) > to.max_message_bytes {
-                // The letter without the original still names the record's position.
+                // Omit the oversized original. The headers still give the record's position.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
@@ -256,8 +259,8 @@ impl Driver {
         Ok((to, batch.build(0, LeaderEpoch(-1)), last))
     }
 
-    /// The records as they are in the log, and the offset up to which one read has found them. Compaction and retention may have
-    /// deleted some.
+    /// Reads the original records, and returns them with the last offset that the read covers. Compaction and retention
+    /// may have deleted some records.
     async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), DeadLetterError> {
         let read = FetchRead {
             fetch_offset: letters.first,
@@ -273,7 +276,7 @@ impl Driver {
                 return Err(DeadLetterError::ForNow("the records are being read from object storage".to_owned()));
             }
             Ok(fetched) => fetched,
-            // Retention has deleted the first ones, but perhaps not all.
+            // Retention has deleted the first records of the range, but perhaps not all.
             Err(FetchError::OffsetOutOfRange { start, .. }) if letters.first < start => {
                 return Ok((Vec::new(), letters.last.min(start - 1)));
             }

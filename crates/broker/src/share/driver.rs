@@ -51,7 +51,7 @@ struct Inner {
     kept: KeptPartition,
     /// Whether a task writes dead letters.
     is_archiving: bool,
-    /// Whether this driver has ended. The next one loads the stored state.
+    /// Whether this driver has ended. Its successor loads the stored state.
     has_ended: bool,
     /// The members that have fetched since members were last woken.
     waiting: HashMap<Str, DataWaker>,
@@ -69,13 +69,13 @@ impl Inner {
 enum Progress {
     /// The share coordinator has stored this many changes.
     Stored(u64),
-    /// The share coordinator refuses changes, because another leader or an administrator has
-    /// changed the state.
+    /// The share coordinator rejects changes, because another leader or an administrator has changed the state.
     Lost(ErrorCode),
 }
 
 impl Driver {
-    /// Loads what the last leader has stored. A group that reads the partition for the first time begins where its settings say.
+    /// Loads the state that the previous leader stored. Without a stored start offset, `share.auto.offset.reset`
+    /// applies.
     pub(super) async fn load(
         shared: &Arc<Shared>,
         group: &Str,
@@ -119,16 +119,17 @@ impl Driver {
         Ok(driver)
     }
 
-    /// Changes the machine and starts storing the change. Returns the number to wait for with
+    /// Updates the state machine and starts persisting the change. Returns the change's sequence number for
     /// [`stored`](Self::stored).
     pub fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut SharePartition, MonotonicTime) -> T) -> (T, u64) {
         let mut inner = self.inner.lock();
         let limits = inner.limits;
         let machine = inner.kept.machine_mut();
-        let (before, was_full) = (machine.changes(), machine.next_offset(&limits).is_none());
+        let before = machine.changes();
+        let was_full = machine.next_offset(&limits).is_none();
         let result = change(machine, self.shared.clock.monotonic());
         let after = machine.changes();
-        // Members hear of new records from the replica.
+        // Wake members only for released records or freed locks. The replica wakes them for new records.
         if after != before && (machine.has_available() || was_full && machine.next_offset(&limits).is_some()) {
             inner.wake_members();
         }
@@ -144,8 +145,7 @@ impl Driver {
         (result, after)
     }
 
-    /// Registers a member to be woken once, when records are released or there is room for new ones
-    /// again.
+    /// Registers a member to be woken once, when records are released or the lock limit allows new records again.
     pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
@@ -165,8 +165,7 @@ impl Driver {
     /// Completes when the share coordinator has stored a change.
     ///
     /// # Errors
-    /// The coordinator refuses the change, or takes too long. In the second case it may still be
-    /// stored later.
+    /// The coordinator rejected the change or timed out. After a timeout, the change may still be stored.
     pub async fn stored(&self, change: u64) -> Result<(), ErrorCode> {
         let mut progress = self.progress.subscribe();
         let is_decided = |progress: &Progress| match progress {
@@ -182,8 +181,7 @@ impl Driver {
         }
     }
 
-    /// Whether the share coordinator has refused a change, so that the machine must be loaded
-    /// again.
+    /// Whether the share coordinator has rejected a change, so that the state must be reloaded.
     pub fn is_lost(&self) -> bool {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
@@ -195,8 +193,8 @@ impl Driver {
         inner.kept.is_writing() || machine.is_held() || machine.dead_letters().is_some()
     }
 
-    /// Ends this driver, unless members hold records or changes are not stored yet. Dead letters that wait are left to the next
-    /// one. Returns whether it has ended.
+    /// Ends this driver, unless members hold records or changes are not stored yet. Pending dead letters are left to
+    /// the next driver. Returns whether the driver has ended.
     pub fn end_if_idle(&self) -> bool {
         let mut inner = self.inner.lock();
         inner.has_ended = !inner.kept.is_writing() && !inner.kept.machine().is_held();

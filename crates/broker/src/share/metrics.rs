@@ -1,7 +1,7 @@
 use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acknowledgement};
 use raftsman_types::Counter;
 
-/// The kinds that are counted, with their names in Kafka's metrics.
+/// The acknowledgement types that are counted, with their names in Kafka's metrics.
 const KINDS: [(Acknowledgement, &str); 4] = [
     (Acknowledgement::Accept, "Accept"),
     (Acknowledgement::Release, "Release"),

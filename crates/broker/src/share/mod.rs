@@ -1,10 +1,10 @@
-//! Share groups at the leaders of their partitions (KIP-932): which records the members hold.
+//! The partition leader's side of share groups (KIP-932): tracks which member has acquired which records.
 //!
-//! The rules are in [`raftsman_coordinator::share_partition`]. A `Driver` keeps such a machine for a group and a partition that
-//! this broker leads: it reads the records, and has every change stored by the share coordinator. Members have sessions, so that
-//! they name their partitions once, and lose what they hold with their connection.
+//! The state machine is in [`raftsman_coordinator::share_partition`]. A `Driver` runs it for one group and partition,
+//! reads the records, and persists every change through the share coordinator. With share sessions, members list their
+//! partitions only once, and their records are released when they disconnect.
 //!
-//! Nothing runs while nobody fetches: locks that have expired are noticed by the next request.
+//! There is no background timer: the next request detects expired locks.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `dead_letters`, `sessions`, `session_partitions`, `settings`.
 
@@ -44,12 +44,12 @@ pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};
 pub(crate) use settings::ShareGroupSettings;
 
-/// A partition that no member has asked for is forgotten after this time.
+/// A share partition is unloaded after this long without requests.
 const IDLE: Duration = Duration::from_secs(300);
-/// The least time between two searches for such partitions.
+/// The minimum time between two scans for idle share partitions.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A session's partitions. A fetch holds the lock until it is answered.
+/// A session's partitions. A fetch holds the lock until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
 /// The share groups' state of the partitions that this broker leads. Cheap to clone.
@@ -108,7 +108,7 @@ impl ShareService {
     /// The driver for a group and a partition that this broker leads, loaded on first use.
     ///
     /// # Errors
-    /// Another broker leads the partition, or the share coordinator cannot be asked.
+    /// Another broker leads the partition, or the share coordinator is unavailable.
     pub(crate) async fn partition(
         &self,
         group: &Str,
@@ -124,7 +124,8 @@ impl ShareService {
     }
 
     fn slot(&self, group: &Str, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Slot {
-        let (mut slots, used) = (self.0.slots.lock(), Instant::now());
+        let mut slots = self.0.slots.lock();
+        let used = Instant::now();
         let is_current =
             |slot: &Slot| slot.leader_epoch == leader_epoch && slot.driver.get().is_none_or(|driver| !driver.is_lost());
         let known = slots.by_group.get_mut(group).and_then(|own| own.get_mut(&at));
@@ -145,7 +146,7 @@ impl ShareService {
     /// from.
     ///
     /// # Errors
-    /// The session is not known, another request was expected, or there are too many.
+    /// The session is unknown, the epoch is wrong, or the session limit is reached.
     pub(crate) fn advance(
         &self,
         connection: &ShareConnection,
@@ -168,7 +169,7 @@ impl ShareService {
         Ok(partitions)
     }
 
-    /// Ends a member's session. Others get the records that it holds.
+    /// Ends a member's session and releases its acquired records.
     pub(crate) fn end(&self, group: &Str, member: &Str) {
         self.close(&Member { group: group.detached(), member: member.detached() }, None);
     }
@@ -187,8 +188,7 @@ impl ShareService {
         own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
-    /// Drops the idle drivers of a group without sessions, because an administrator may have set
-    /// other offsets meanwhile.
+    /// Drops the idle drivers of a group without sessions, because an administrator may have reset its offsets.
     fn forget_rested(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;

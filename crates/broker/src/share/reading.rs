@@ -29,10 +29,10 @@ thread_local! {
 /// Records that a member has acquired.
 #[derive(Debug, Default)]
 pub(crate) struct AcquiredBatches {
-    /// Whole batches with these records, and perhaps others.
+    /// The whole batches that contain the acquired records, and possibly other records.
     pub records: Vec<Bytes>,
     pub acquired: Vec<Acquired>,
-    /// Whether the partition's next batch did not fit into the answer.
+    /// Whether the partition's next batch did not fit into the response.
     pub is_response_full: bool,
 }
 
@@ -51,7 +51,7 @@ impl AcquiredBatches {
 struct Reading {
     /// The offset of the next read.
     next: Offset,
-    /// Offsets with visible records: how many are wanted, and how many were read.
+    /// The number of offsets with visible records to read. `seen` counts those read so far.
     wanted: usize,
     seen: usize,
     max_bytes: usize,
@@ -68,9 +68,9 @@ struct Reading {
 enum Stop {
     /// The group may read no further batch yet.
     End,
-    /// The next batch does not fit into the answer.
+    /// The next batch does not fit into the response.
     Full,
-    /// The next batch is deleted or damaged.
+    /// The next batch is deleted or corrupt.
     Unreadable,
 }
 
@@ -127,15 +127,22 @@ impl Reading {
             self.found.push(found);
             self.batches.push(batch);
         }
-        (self.next, self.bytes) = (fetched.next_offset, self.bytes + fetched.bytes());
-        self.stop = (self.next >= end).then_some(Stop::End).or((self.bytes >= self.max_bytes).then_some(Stop::Full));
+        self.next = fetched.next_offset;
+        self.bytes += fetched.bytes();
+        self.stop = if self.next >= end {
+            Some(Stop::End)
+        } else if self.bytes >= self.max_bytes {
+            Some(Stop::Full)
+        } else {
+            None
+        };
         Ok(())
     }
 }
 
 impl Driver {
-    /// Acquires the next available records for a member. There may be none. Also returns after what
-    /// time the member has to look again even if neither `news` nor the replica wakes it.
+    /// Acquires the next available records for a member, if any. Also returns the delay after which the member must
+    /// check again, even if neither `news` nor the replica wakes it.
     pub async fn fetch(
         self: &Arc<Self>,
         terms: &ShareGroupSettings,
@@ -201,15 +208,17 @@ impl Driver {
                     let end = fetched.end_for(terms.isolation);
                     let is_limited = allowed < wanted.max(1) && !read.at_least_one;
                     if !fits || (is_limited && fetched.bytes() == 0 && reading.next < end && !fetched.is_pending) {
-                        (reading.log_start, reading.stop) = (fetched.log_start_offset, Some(Stop::Full));
+                        reading.log_start = fetched.log_start_offset;
+                        reading.stop = Some(Stop::Full);
                     } else {
                         reading.add(&fetched, end)?;
                     }
                 }
                 Err(FetchError::OffsetOutOfRange { start, .. }) if reading.next < start => {
-                    (reading.log_start, reading.stop) = (start, Some(Stop::Unreadable));
+                    reading.log_start = start;
+                    reading.stop = Some(Stop::Unreadable);
                 }
-                // The records before a damaged batch are delivered. A later fetch reports the error.
+                // The records before a corrupt batch are delivered. A later fetch reports the error.
                 Err(FetchError::Corrupt | FetchError::Repairing | FetchError::Bucket) if !reading.found.is_empty() => {
                     reading.stop = Some(Stop::Unreadable)
                 }
@@ -223,7 +232,7 @@ impl Driver {
 /// The batches that were read.
 ///
 /// # Errors
-/// CORRUPT_MESSAGE.
+/// CORRUPT_MESSAGE if a batch cannot be parsed.
 pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     let batches = fetched.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false));
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
@@ -242,7 +251,7 @@ pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     BatchRange { first, last, is_visible: !is_aborted }
 }
 
-/// The batches that have some of these records.
+/// The batches that contain at least one acquired record.
 pub fn with_any(batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<Bytes> {
     let has_any = |first: Offset, last: Offset| acquired.iter().any(|part| part.first <= last && part.last >= first);
     batches

@@ -75,7 +75,7 @@ impl SessionPartitions {
         }
     }
 
-    /// Makes the partitions due that have news, or whose time has come.
+    /// Marks partitions as due if they were woken or their timer has expired.
     pub fn collect_due(&mut self, now: Instant) {
         while let Some(&(_, number)) = self.timers.first().filter(|(when, _)| *when <= now) {
             self.set_timer(number, None);
@@ -91,7 +91,7 @@ impl SessionPartitions {
         Some(entry.at)
     }
 
-    /// Puts a partition that was taken back at the front of the queue.
+    /// Returns a partition to the front of the queue.
     pub fn put_back(&mut self, at: TopicIdPartition) {
         let Some(&number) = self.numbers.get(&at) else { return };
         if self.entries.get_mut(&number).is_some_and(|entry| !std::mem::replace(&mut entry.is_due, true)) {
@@ -99,14 +99,14 @@ impl SessionPartitions {
         }
     }
 
-    /// Watches a partition that is about to be read. The result makes it due again.
+    /// Watches a partition that is about to be read. The returned waker makes the partition due again.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<DataWaker> {
         let number = *self.numbers.get(&at)?;
         self.waiter.watch(replicas, at, number);
         Some(self.waiter.sender(number))
     }
 
-    /// Sets when a partition is due even without news; `None` for never.
+    /// Sets when a partition becomes due even without a wake-up; `None` for never.
     pub fn look_again(&mut self, at: TopicIdPartition, after: Option<Duration>) {
         if let Some(&number) = self.numbers.get(&at) {
             self.set_timer(number, after.map(|after| Instant::now() + after));

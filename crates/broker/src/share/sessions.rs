@@ -7,7 +7,7 @@ use raftsman_types::{ErrorCode, Principal};
 
 /// The epoch of a request that begins a session.
 pub const FIRST: i32 = 0;
-/// The epoch of a request that ends it.
+/// The epoch of a request that closes a session.
 pub const FINAL: i32 = -1;
 
 /// A member of a share group.
@@ -47,11 +47,10 @@ impl<P: Default> Sessions<P> {
         Sessions { capacity, all: Mutex::default() }
     }
 
-    /// Continues a session, or starts one. Returns its id, and what `with` makes of its partitions.
+    /// Continues or starts a session. Returns the session ID, and the result of calling `with` on its partitions.
     ///
     /// # Errors
-    /// The session is not known or belongs to another principal, another request was expected, or
-    /// there are too many.
+    /// The session is unknown or belongs to another principal, the epoch is wrong, or the session limit is reached.
     pub fn advance<T>(
         &self,
         member: &Member,
@@ -101,7 +100,7 @@ impl<P: Default> Sessions<P> {
             _ => drop(all.counts.remove(&member.group)),
         }
         let session = all.by_member.remove(member);
-        // Dropping the partitions takes the locks of their replicas.
+        // Unlock first, because dropping the partitions takes the locks of their replicas.
         drop(all);
         session.map(|session| session.limits)
     }

@@ -15,16 +15,16 @@ use super::otlp::{Point, decode};
 
 /// Kafka's `telemetry.max.bytes`.
 pub const MAX_REPORT_BYTES: usize = 1 << 20;
-/// How often a client asks for its subscription while no metrics are wanted of it.
+/// How often a client polls for its subscription while no subscription matches the client.
 const UNWANTED_INTERVAL: Duration = Duration::from_secs(300);
-/// The maximum number of clients whose reports are kept. The longest silent ones are dropped first.
+/// The maximum number of clients whose reports are kept. The oldest report is evicted first.
 const MAX_CLIENTS: usize = 1_000;
-/// Values that are kept of one client.
+/// The maximum number of data points kept for one client.
 const MAX_POINTS: usize = 1_000;
-/// A client that has missed so many reports is gone.
+/// A client's report expires after this many push intervals.
 const MAX_MISSED: u32 = 3;
 
-/// A client as subscriptions see it.
+/// The attributes of a client that subscriptions match on.
 #[derive(Debug, Clone)]
 pub struct ReportingClient {
     pub instance_id: Uuid,
@@ -36,8 +36,8 @@ pub struct ReportingClient {
 }
 
 impl ReportingClient {
-    /// The id that a client without one is told. librdkafka prints a line to standard error when it
-    /// gets an id, so it gets none until metrics are wanted of it. Java's client insists on one.
+    /// The instance ID to assign to a new client. librdkafka prints a line to standard error when it gets an ID, so it
+    /// gets none until a subscription matches. The Java client requires an ID.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
         let is_librdkafka = self.software_name.starts_with("confluent-kafka-")
             || [&self.software_name, &self.software_version].iter().any(|text| text.contains("rdkafka"));
@@ -48,7 +48,7 @@ impl ReportingClient {
 /// What a client should send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
-    /// Changes with what is wanted.
+    /// The subscription ID, which changes with the requested metrics and the interval.
     pub id: i32,
     pub interval: Duration,
     /// Prefixes of the wanted names. The list is empty if nothing is wanted; one empty prefix
@@ -57,7 +57,7 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    /// Puts together what all subscriptions want of a client.
+    /// Merges all subscriptions that match a client.
     pub fn of(image: &MetadataImage, client: &ReportingClient) -> Subscription {
         let instance_id = client.instance_id.to_string();
         let about = |wanted| match wanted {
@@ -97,7 +97,7 @@ pub struct Reports {
 struct Reported {
     reports: Reports,
     at: Instant,
-    /// When it is gone, unless it reports again.
+    /// When the report expires.
     until: Instant,
 }
 
@@ -108,10 +108,10 @@ pub struct ClientMetrics {
 }
 
 impl ClientMetrics {
-    /// Takes a client's report. A terminating client has sent its last one.
+    /// Stores a client's report, or forgets the client if it is terminating.
     ///
     /// # Errors
-    /// The client did not know what is wanted now, or the report cannot be read.
+    /// The subscription ID is stale, or the report is invalid or too large.
     pub fn push(
         &self,
         client: &ReportingClient,
@@ -130,7 +130,7 @@ impl ClientMetrics {
         }
         let codec = u8::try_from(compression).ok().and_then(Compression::from_id);
         let codec = codec.ok_or(ErrorCode::UnsupportedCompressionType)?;
-        // Numbers compress well, but one mebibyte of them is enough for any client.
+        // Limit the decompressed size too, because metrics compress well.
         let plain = decompress(codec, report, 8 * MAX_REPORT_BYTES).map_err(|_| ErrorCode::InvalidRecord)?;
         let points = decode(plain, MAX_POINTS).map_err(|_| ErrorCode::InvalidRecord)?;
         if is_last {
@@ -155,7 +155,7 @@ impl ClientMetrics {
         clients.insert(client.instance_id, Reported { reports, at: now, until: now + interval * MAX_MISSED });
     }
 
-    /// What clients that still run have sent last, by instance.
+    /// The latest report of each live client, by instance ID.
     pub fn reports(&self) -> Vec<(Uuid, Reports)> {
         let now = Instant::now();
         let mut clients = self.clients.lock();

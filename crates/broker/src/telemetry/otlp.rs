@@ -81,18 +81,18 @@ struct AnyValue {
 /// A value that a client has measured.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Point {
-    /// As clients name it: `org.apache.kafka.consumer.fetch.manager.records.lag`.
+    /// The client's name for the metric, such as `org.apache.kafka.consumer.fetch.manager.records.lag`.
     pub name: String,
     pub labels: BTreeMap<String, String>,
     pub value: f64,
-    /// Whether it is a sum since the client's start.
+    /// Whether the value is a monotonic sum since the client started.
     pub is_counter: bool,
 }
 
 /// The values in a client's report, at most `limit`.
 ///
 /// # Errors
-/// The bytes are no report.
+/// The bytes are not valid OTLP metrics.
 pub fn decode(report: Bytes, limit: usize) -> Result<Vec<Point>, prost::DecodeError> {
     let mut points = Vec::new();
     for resource in MetricsData::decode(report)?.resource_metrics {

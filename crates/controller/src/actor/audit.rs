@@ -9,17 +9,17 @@ use raftsman_types::{Caller, TopicId};
 
 use crate::decide::{Outcome, Request};
 
-/// The changes of one request. None of them contains a secret.
+/// The changes that one request made, described without secrets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Audit {
     pub caller: Caller,
     pub changes: Vec<String>,
-    /// `false` if the controller lost its leadership before it knew whether they are committed.
+    /// `false` if the controller lost its leadership before it knew whether the changes were committed.
     pub is_certain: bool,
 }
 
 impl Audit {
-    /// `None` if nothing is to be logged. The outcome was decided on `image`.
+    /// Builds the audit entry for an outcome that was decided on `image`. `None` if there is nothing to log.
     pub(super) fn of(
         authorizer: &Authorizer,
         request: &Request,
@@ -35,7 +35,7 @@ impl Audit {
     }
 }
 
-/// The changes of partitions are counted for each topic.
+/// Describes the records for the audit log. Partition changes are summarized as counts per topic.
 fn changes<'a>(image: &'a MetadataImage, records: impl Iterator<Item = &'a MetadataRecord>) -> Vec<String> {
     let mut new_topics = BTreeMap::<TopicId, &str>::new();
     let mut partitions = BTreeMap::<(TopicId, &str), usize>::new();
@@ -111,12 +111,12 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
         MetadataRecord::AllocateProducerIds { next_producer_id, .. } => format!("raised the next producer id to {next_producer_id}"),
-        // `changes` describes these.
+        // The function `changes` describes these records.
         MetadataRecord::CreateTopic { .. }
         | MetadataRecord::SetRemoteLog { .. }
         | MetadataRecord::CreatePartition { .. }
         | MetadataRecord::ChangePartition(_)
-        // No client asks for these.
+        // Clients do not request these records directly.
         | MetadataRecord::Activate { .. }
         | MetadataRecord::FormCluster { .. }
         | MetadataRecord::TakeOver(_)

@@ -5,7 +5,7 @@ use raftsman_types::MonotonicTime;
 
 use crate::decide::{MOVES_AT_ONCE, ProposedMove, moves_under_way, settings_to_adopt};
 
-/// The pause between two steps while something moves.
+/// The interval between balancer steps while replicas are moving.
 const BETWEEN_STEPS: Duration = Duration::from_secs(1);
 /// The pause after a plan that found nothing to move.
 const BETWEEN_PLANS: Duration = Duration::from_secs(10);
@@ -22,13 +22,13 @@ pub(super) enum BalancerStep {
     Wait,
     /// Plan the next moves.
     Plan,
-    /// Let `decide` clean up: the balancer was switched off, or the file has settings that the
-    /// cluster lacks.
+    /// Let `decide` clean up: the balancer was switched off, or server.properties has balancer settings
+    /// that are not yet dynamic cluster settings.
     CleanUp,
 }
 
 impl Balancer {
-    /// Call this after every event while the controller is active.
+    /// Returns what the balancer should do next. Call this after every event while the controller is active.
     pub fn step(&mut self, now: MonotonicTime, image: &MetadataImage, file: &StaticSettings) -> BalancerStep {
         let settings = image.balancer();
         if settings_to_adopt(image, file).next().is_some() {
@@ -43,7 +43,7 @@ impl Balancer {
             return BalancerStep::Wait;
         }
         self.next = Some(now + BETWEEN_STEPS);
-        // A plan takes time, so it is worth several moves.
+        // Planning is expensive, so wait until several new moves can start.
         if moves_under_way(image) > MOVES_AT_ONCE / 2 {
             return BalancerStep::Wait;
         }
@@ -51,7 +51,7 @@ impl Balancer {
         BalancerStep::Plan
     }
 
-    /// Takes a finished plan. Returns whether `decide` has something to do.
+    /// Schedules the next step after a plan has finished. Returns whether `decide` has something to do.
     pub fn planned(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
         self.is_planning = false;
         let has_work = !moves.is_empty() || !image.balancer().moves.is_empty();

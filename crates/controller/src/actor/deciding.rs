@@ -56,7 +56,7 @@ impl<R: Rng> Actor<R> {
                 }
                 let image = self.pipeline.image();
                 let reports = CurrentReports { now, image, reports: &self.reports, returns: &self.returns };
-                let incident = self.incidents.describe(&origin, request, (image, &reports), &outcome);
+                let incident = self.incidents.describe(&origin, request, image, &reports, &outcome);
                 (outcome, incident)
             }
             None => {
@@ -65,7 +65,8 @@ impl<R: Rng> Actor<R> {
             }
         };
         self.parked += 1;
-        let (authorizer, image) = (&self.config.authorizer, self.pipeline.image());
+        let authorizer = &self.config.authorizer;
+        let image = self.pipeline.image();
         let audit = request.as_ref().and_then(|request| Audit::of(authorizer, request, image, &outcome));
         let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
         let completable = self.pipeline.accept(origin, outcome, incident, audit);
@@ -79,8 +80,8 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// Decides a request, or refuses it if no node could replay its records. Deciding changes no
-    /// state, so a panic in it ends only this request.
+    /// Decides a request, and rejects it if its records could not be replayed. Deciding changes no
+    /// state, so a panic fails only this request.
     fn checked_outcome(&mut self, now: MonotonicTime, request: &Request, effects: &mut Vec<Effect>) -> Outcome {
         let quota = match request {
             Request::Forwarded(forwarded) => {
@@ -137,7 +138,7 @@ impl<R: Rng> Actor<R> {
         let has_changed = !outcome.entries.is_empty();
         match request {
             Request::RebalanceLeaders if outcome.is_step_of(request) => self.rebalance_at = Some(now),
-            // Clients do not reconnect at once to a broker that has come back.
+            // Restart the rebalance delay, because clients do not reconnect immediately to a broker that was down.
             Request::UnfenceBroker(_) if has_changed => {
                 self.rebalance_at = None;
                 self.rebalance_soon(now);

@@ -8,11 +8,11 @@ use rand::Rng;
 use super::Actor;
 use super::pipeline::Internal;
 
-/// The times in the metadata are times of day, which can jump. So no exact timer is set.
+/// How often expiry is checked. Expiry times are wall-clock times, which can jump, so no exact timer is set.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: Rng> Actor<R> {
-    /// When deleted topics are checked next. Never, while there are none.
+    /// The time of the next expiry check. `None` if the controller is inactive or there are no deleted topics.
     pub(super) fn next_deleted_topics_check(&self) -> Option<MonotonicTime> {
         (self.is_active() && !self.applied.deleted_topics.is_empty()).then_some(self.deleted_topics_check)
     }
@@ -20,7 +20,8 @@ impl<R: Rng> Actor<R> {
     pub(super) fn check_deleted_topics(&mut self, now: MonotonicTime) {
         if self.next_deleted_topics_check().is_some_and(|at| now >= at) {
             self.deleted_topics_check = now + CHECK_INTERVAL;
-            let (clock, mut deleted) = (&self.token_clock, self.applied.deleted_topics.values());
+            let clock = &self.token_clock;
+            let mut deleted = self.applied.deleted_topics.values();
             if !clock.is_expiry_suspended && deleted.any(|deleted| deleted.expires_at <= clock.wall_time) {
                 self.request_internally(Internal::ExpireDeletedTopics);
             }

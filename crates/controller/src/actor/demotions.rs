@@ -26,8 +26,9 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        let settings = (&self.applied, &self.config.settings.file);
-        let Some(round) = self.demotions.degradation.heartbeat(now, settings, heartbeat.sender, heartbeat.delays)
+        let file = &self.config.settings.file;
+        let Some(round) =
+            self.demotions.degradation.heartbeat(now, &self.applied, file, heartbeat.sender, heartbeat.delays)
         else {
             return;
         };
@@ -44,7 +45,7 @@ impl<R: Rng> Actor<R> {
             }
         }
         self.demotions.shutdowns.retain(|broker, _| self.sessions.is_stopping(broker.broker));
-        if !self.applied.demotions.is_empty() && self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
+        if !self.applied.demotions.is_empty() && self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
             self.request_internally(Internal::EnforceDemotions);
         }
     }
@@ -52,7 +53,7 @@ impl<R: Rng> Actor<R> {
     /// Requests the next step of a controlled shutdown if it is due. Otherwise the broker asks again with
     /// its next heartbeat.
     pub(super) fn continue_shutdown(&mut self, now: MonotonicTime, broker: BrokerReference, effects: &mut Vec<Effect>) {
-        if !self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
+        if !self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
             return;
         }
         let waits = awaits_demoted_broker(&self.applied, broker.broker, |id| self.sessions.is_stopping(id))

@@ -1,4 +1,4 @@
-//! What a demotion does to partitions, and how it meets shutdowns, failures and elections.
+//! What a demotion does to partitions, and how it interacts with shutdowns, failures and elections.
 
 use raftsman_metadata::{Demotion, MetadataImage, PartitionImage, SlowResource, Slowness, TopicImage, features};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};

@@ -6,11 +6,10 @@ use super::{Audit, Incident};
 use crate::decide::{Controllers, ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
-/// Numbers a request. The driver never uses a number twice.
+/// Identifies a request. The driver never uses a number twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// Numbers a proposed entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProposalId(pub u64);
 
@@ -18,7 +17,7 @@ pub struct ProposalId(pub u64);
 #[derive(Debug, Clone, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "events are handled at once and never stored")]
 pub enum Event {
-    /// A request arrived. Exactly one `Effect::Reply` answers it.
+    /// A request arrived. Exactly one `Effect::Reply` follows.
     Request {
         id: RequestId,
         request: Request,
@@ -35,8 +34,7 @@ pub enum Event {
     },
     /// The moves that `Effect::PlanMoves` asked for.
     MovesPlanned(Vec<ProposedMove>),
-    /// What the controllers of the quorum have just reported. The actor keeps it until it loses its
-    /// leadership.
+    /// The features that the quorum's controllers have just reported. The actor keeps them until it loses leadership.
     ControllersSurveyed(Controllers),
     /// Raft made this node its leader.
     LeadershipGained,
@@ -46,19 +44,18 @@ pub enum Event {
     Tick,
 }
 
-/// The outcome of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposalOutcome {
-    /// It was committed and applied.
+    /// The entry was committed and applied.
     Applied {
         /// The image version after the entry.
         version: u64,
     },
-    /// It was committed, but decided on another version, so it changed nothing on any node.
+    /// The entry was committed, but decided on another version, so it changed nothing on any node.
     Stale,
-    /// It is not in the log and never will be: Raft forwarded it to another leader or refused it.
+    /// The entry is not in the log and never will be: Raft rejected it or redirected to another leader.
     NotProposed,
-    /// It may or may not be committed: its deadline passed, or Raft stopped.
+    /// The entry may or may not be committed: its deadline passed, or Raft stopped.
     Unknown,
 }
 
@@ -68,21 +65,21 @@ pub enum ProposalOutcome {
 pub enum Effect {
     /// Propose an entry to Raft and report `Event::Proposed`. At most one entry is open at a time.
     Propose { proposal: ProposalId, entry: MetadataEntry },
-    /// Answer a request.
+    /// Respond to a request.
     Reply {
         id: RequestId,
         reply: Result<Reply, NotDecided>,
-        /// The committed image version that the answer is based on.
+        /// The committed image version that the reply is based on.
         version: u64,
     },
-    /// Answer a heartbeat.
+    /// Send a heartbeat response on a session stream.
     RespondToHeartbeat { stream: StreamId, reply: HeartbeatReply },
     /// End a session stream.
     CloseStream { stream: StreamId },
     /// Dial a broker and report `SessionEvent::ProbeResult`.
     Probe { probe: ProbeId, host: Arc<str>, port: u16 },
     /// Plan the balancer's next moves with [`crate::decide::propose_moves`] and report
-    /// `Event::MovesPlanned`. It may take a second, so do it elsewhere.
+    /// `Event::MovesPlanned`. Planning may take a second, so run it on another thread.
     PlanMoves(Box<MetadataImage>),
     /// Whether the controller is active now. When it is, its `Activate` record is applied and it
     /// decides requests.

@@ -1,4 +1,4 @@
-//! Changes of many partitions, refused changes, and what the log says about them.
+//! Changes of many partitions, rejected changes, and what the log says about them.
 
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ use super::pipeline::{Internal, Origin};
 use crate::decide::{BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBroker, Request, stale_directories};
 use crate::heartbeat::Expiry;
 
-/// How many partitions a line names.
+/// The maximum number of partition names in each list of a log line.
 const NAMED: usize = 3;
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
@@ -33,14 +33,14 @@ pub enum Severity {
 /// Describes decisions. Changes that are made in steps get one line, after their last step.
 #[derive(Debug, Default)]
 pub(super) struct Incidents {
-    /// What earlier steps did: of a broker that stops, or of a rebalance (`None`).
+    /// The changes accumulated by earlier steps, keyed by the stopping broker, or by `None` for a leader rebalance.
     steps: BTreeMap<Option<BrokerId>, Changes>,
     last_rejection: Option<(MonotonicTime, String)>,
 }
 
 impl Incidents {
-    /// The line for a refused change, unless it was logged a moment ago. Brokers repeat some
-    /// requests with every heartbeat.
+    /// The line for a rejected change, unless it was logged a moment ago. Brokers repeat some requests
+    /// with every heartbeat.
     pub(super) fn rejection(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {
         if self.last_rejection.as_ref().is_some_and(|(at, last)| last == text && now < *at + REPEAT_AFTER) {
             return None;
@@ -54,11 +54,12 @@ impl Incidents {
         &mut self,
         origin: &Origin,
         request: &Request,
-        (image, reports): (&MetadataImage, &dyn BrokerReports),
+        image: &MetadataImage,
+        reports: &dyn BrokerReports,
         outcome: &Outcome,
     ) -> Option<Incident> {
         let key = match request {
-            // Leaders log their own changes of the ISR, and the balancer has its own figures.
+            // Leaders log their own changes of the ISR, and the balancer has its own statistics.
             Request::AlterPartition(_) | Request::Balance(_) | Request::AllocateProducerIds(_) => return None,
             Request::AlterRemoteLogs(_) => return None,
             Request::RebalanceLeaders => Some(None),
@@ -76,7 +77,7 @@ impl Incidents {
             self.steps.insert(key, changes);
             return None;
         }
-        let (severity, cause) = cause(origin, request, (image, reports), &changes)?;
+        let (severity, cause) = cause(origin, request, image, reports, &changes)?;
         let is_harmful = changes.leaderless.count + changes.stranded.count + changes.unclean.count > 0;
         let severity = if is_harmful { Severity::Warning } else { severity };
         Some(Incident { severity, text: format!("{cause}{changes}") })
@@ -86,7 +87,8 @@ impl Incidents {
 fn cause(
     origin: &Origin,
     request: &Request,
-    (image, reports): (&MetadataImage, &dyn BrokerReports),
+    image: &MetadataImage,
+    reports: &dyn BrokerReports,
     changes: &Changes,
 ) -> Option<(Severity, String)> {
     let info = |text| Some((Severity::Info, text));
@@ -146,9 +148,10 @@ fn reason(expiry: Expiry) -> String {
     }
 }
 
-/// `None` for a broker's first registration.
+/// Describes a broker's restart for the log. `None` for its first registration.
 fn restart(request: &RegisterBroker, image: &MetadataImage, reports: &dyn BrokerReports) -> Option<(Severity, String)> {
-    let (id, before) = (request.broker, image.broker(request.broker)?);
+    let id = request.broker;
+    let before = image.broker(request.broker)?;
     let has_new_disk = request.offline_directories == 0
         && before.directories.iter().any(|directory| !request.directories.contains(directory));
     let lacking = request.corrupt.len() + request.missing.len();
@@ -191,14 +194,14 @@ fn by_client(forwarded: &Forwarded, image: &MetadataImage, changes: &Changes) ->
     Some((Severity::Info, format!("the client at {client} {asked}")))
 }
 
-/// What happened to partitions.
+/// The partitions that an incident affected, grouped by effect.
 #[derive(Debug, Default)]
 struct Changes {
     new_leader: Partitions,
     led_again: Partitions,
     unclean: Partitions,
     leaderless: Partitions,
-    /// Without a leader, and now without an eligible replica, too.
+    /// Partitions that were already leaderless and have now lost their last eligible leader replica.
     stranded: Partitions,
     shrunk: Partitions,
 }

@@ -103,12 +103,12 @@ pub struct ActorConfig {
     pub node_id: BrokerId,
     /// The cluster id to use if this node forms the cluster: from `meta.properties`, or random.
     pub cluster_id: Arc<str>,
-    /// The cluster's settings in this controller's file.
+    /// The cluster-wide settings from this controller's server.properties.
     pub settings: ClusterSettings,
     pub authorizer: Authorizer,
     /// `broker.session.timeout.ms`.
     pub session_timeout: Duration,
-    /// The most requests that may wait. Further ones are refused as overloaded.
+    /// The maximum number of waiting requests. Further requests are rejected as overloaded.
     pub queue_limit: usize,
 }
 
@@ -116,20 +116,20 @@ pub struct ActorConfig {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     Inactive,
-    /// It leads, and proposes its `Activate` record at this time.
+    /// This node is the Raft leader, and will propose its `Activate` record at this time.
     Waiting(MonotonicTime),
-    /// Its `Activate` record is proposed, or applied but not yet in the image here.
+    /// The `Activate` record is proposed, or is applied but not yet in the actor's image.
     Activating,
-    /// It decides requests. The number is its epoch.
+    /// The controller decides requests. The value is the controller epoch.
     Active(u64),
 }
 
-/// The open proposal of the current leadership.
+/// The in-flight proposal of the current leadership.
 #[derive(Debug)]
 struct InFlight {
     proposal: ProposalId,
     parked: Vec<Parked>,
-    /// The version as which it was applied, while the image here is older.
+    /// The version that the applied entry created. The replies wait until the actor's image reaches that version.
     applied_as: Option<u64>,
 }
 
@@ -143,7 +143,7 @@ pub struct Actor<R> {
     /// The controller's own requests, which are decided first.
     urgent: VecDeque<Internal>,
     queue: VecDeque<(RequestId, Request)>,
-    /// The controller's own requests under way. Each is made once at a time.
+    /// The controller's own requests that are in progress, tracked to avoid queueing duplicates.
     internal: BTreeSet<Internal>,
     in_flight: Option<InFlight>,
     /// Replies that depend on proposals of earlier leaderships whose outcome is unknown.
@@ -284,7 +284,7 @@ impl<R: Rng> Actor<R> {
         self.check_tokens(now);
         self.check_deleted_topics(now);
         if self.rebalance_at.is_some_and(|at| now >= at) {
-            if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
+            if self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
                 self.rebalance_at = None;
                 self.request_internally(Internal::Rebalance);
             } else {
@@ -385,7 +385,7 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// Sends the replies that depend on the open entry once the image contains it.
+    /// Sends the replies that wait for the in-flight entry, once the image contains that entry.
     fn complete(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         let is_complete = |in_flight: &InFlight| in_flight.applied_as.is_some_and(|v| v <= self.applied.version);
         if !self.in_flight.as_ref().is_some_and(is_complete) {
@@ -429,8 +429,8 @@ impl<R: Rng> Actor<R> {
         if was_active {
             effects.push(Effect::Active(false));
         }
-        // The open entry may still be applied. A new activation settles that at once. If Raft
-        // itself refuses entries, the next attempt waits a little.
+        // An entry with an unknown outcome may still be applied, so activate again immediately to
+        // settle the outcome. After other failures, back off, because Raft may keep rejecting entries.
         let is_open = was_active && failure == NotDecided::Unknown;
         let retry = if is_open { now } else { now + ACTIVATION_RETRY };
         self.phase = Phase::Waiting(retry);
@@ -458,7 +458,7 @@ impl<R: Rng> Actor<R> {
         self.carry_out(now, wanted, effects);
     }
 
-    /// The outcome of the open entry is unknown. Its replies wait until the driver reports it.
+    /// Sets aside the replies of the in-flight entry until the driver reports the entry's outcome.
     fn orphan(&mut self) {
         if let Some(in_flight) = self.in_flight.take() {
             self.orphans.insert(in_flight.proposal, in_flight.parked);

@@ -18,7 +18,7 @@ pub(super) struct Pacing(Option<Step>);
 #[derive(Debug)]
 struct Step {
     decided_at: MonotonicTime,
-    /// The version that contains it.
+    /// The metadata version that contains the step.
     version: u64,
 }
 
@@ -30,7 +30,8 @@ impl Pacing {
     pub(super) fn may_step(
         &mut self,
         now: MonotonicTime,
-        (sessions, image): (&Sessions, &MetadataImage),
+        sessions: &Sessions,
+        image: &MetadataImage,
         effects: &mut Vec<Effect>,
     ) -> bool {
         let Some(step) = &self.0 else { return true };

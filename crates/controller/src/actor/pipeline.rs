@@ -6,11 +6,11 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// Records join an open entry up to this size. With one more outcome the entry stays within 256
-/// KiB, unless that is a large change of one topic.
+/// New records are batched into the last waiting entry until it reaches this size. One more outcome
+/// then keeps the entry within 256 KiB, unless the outcome is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
-/// The most entries that may wait behind the open one. After that, requests wait undecided.
+/// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
 const MAX_WAITING_ENTRIES: usize = 4;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,10 +71,10 @@ impl Internal {
 pub(super) struct Parked {
     pub(super) origin: Origin,
     pub(super) reply: Reply,
-    /// What the log says once the records are committed.
+    /// The line to log once the records are committed.
     pub(super) incident: Option<Incident>,
     pub(super) audit: Option<Audit>,
-    /// Whether the records are in several entries, of which a failure may leave the first ones.
+    /// Whether the records span several entries, so that a failure may leave only the first entries committed.
     pub(super) is_split: bool,
 }
 
@@ -123,7 +123,7 @@ impl Pipeline {
         }
     }
 
-    /// Adds a checked outcome. Returns its reply if that does not have to wait for an entry.
+    /// Adds a checked outcome. Returns its reply if the reply does not have to wait for an entry.
     pub(super) fn accept(
         &mut self,
         origin: Origin,

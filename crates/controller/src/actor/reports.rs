@@ -16,9 +16,9 @@ use crate::heartbeat::Heartbeat;
 
 /// How often the generations of running brokers are recorded.
 const GENERATIONS_INTERVAL: Duration = Duration::from_secs(10);
-/// The time between elections of a partition after its last timeout.
+/// How often a leaderless partition's election is retried after all `ELECTION_TIMEOUTS` have passed.
 const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
-/// The most partitions in one request, so that other requests are decided in between.
+/// The maximum number of partitions in one election request, so that other requests are decided in between.
 const MAX_ELECTIONS: usize = 2000;
 
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 /// How long a client may avoid a broker that was down: `reconnect.backoff.max.ms` of librdkafka.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
-/// Derived from the images on every controller, so that the next active one has it too.
+/// Brokers' departures and returns. Every controller derives them from the images, so they survive a failover.
 #[derive(Debug, Default)]
 pub(super) struct Returns {
     /// When each broker that has ever been away was last seen to leave or to return.
@@ -19,7 +19,7 @@ pub(super) struct Returns {
 }
 
 impl Returns {
-    /// Compares two successive images.
+    /// Records the brokers that left or returned between two successive images.
     pub(super) fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         let knows_nothing = before.version == 0;
         self.changed_at.retain(|id, _| after.brokers.contains_key(id));
@@ -33,8 +33,8 @@ impl Returns {
                 Some(known) if known.broker_epoch != broker.broker_epoch => true,
                 Some(known) => {
                     let was_fenced = known.state == BrokerState::Fenced;
-                    // A broker is also fenced when it registers for the first time, but then no
-                    // client has found it dead.
+                    // A new broker also starts fenced, but unfencing it is not a return, because no
+                    // client has seen it down.
                     is_fenced != was_fenced && (is_fenced || self.changed_at.contains_key(id))
                 }
                 None => is_fenced && knows_nothing,

@@ -59,7 +59,7 @@ impl Bench {
         bench
     }
 
-    /// What a broker that is fit to serve sends.
+    /// The heartbeat of a healthy broker.
     pub(super) fn beat(&self, broker: i32) -> Heartbeat {
         Heartbeat {
             sender: self.reference(broker),
@@ -115,7 +115,7 @@ impl Bench {
         self.replies.iter().all(|(of, _, _)| *of != id)
     }
 
-    /// Appends the oldest open proposal to the log, everywhere but here.
+    /// Appends the oldest in-flight proposal to the log, without notifying the actor.
     fn append(&mut self) -> (ProposalId, ProposalOutcome) {
         let (proposal, entry) = self.open.remove(0);
         let outcome = match self.log.replay(&entry) {
@@ -216,7 +216,7 @@ fn nothing_is_decided_before_the_activation_is_applied() {
     let waiting = bench.ask(register(1));
     assert_eq!(bench.open.len(), 1);
     assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
-    // Applied, but the image told here is older: still nothing.
+    // The activation is applied, but the actor's image is older, so nothing is decided yet.
     let (proposal, outcome) = bench.append();
     bench.step(Event::Proposed { proposal, outcome });
     assert!(bench.open.is_empty() && !bench.actor.is_active());
@@ -238,7 +238,7 @@ fn an_error_waits_for_the_commit_that_it_depends_on() {
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
     let other = bench.ask(create(&bench, "b"));
-    // One entry is in flight; the error rests on it and waits with it.
+    // The error depends on the in-flight entry, so the reply waits for that entry.
     assert_eq!(bench.open.len(), 1);
     assert!(bench.has_no_reply(first) && bench.has_no_reply(again) && bench.has_no_reply(other));
     bench.commit();
@@ -247,7 +247,7 @@ fn an_error_waits_for_the_commit_that_it_depends_on() {
     assert!(bench.has_no_reply(other));
     bench.commit();
     assert_eq!(bench.reply(other).1, bench.log.version);
-    // With nothing under way an error leaves at once.
+    // With no entry in flight, an error is returned immediately.
     let late = bench.ask(create(&bench, "a"));
     assert_eq!(error_of(&bench.reply(late).0), ErrorCode::TopicAlreadyExists);
 }
@@ -277,7 +277,7 @@ fn a_stale_entry_fails_all_dependent_requests_as_not_done() {
     assert_eq!(bench.reply(first).0, Err(NotDecided::NotActive));
     assert_eq!(bench.reply(again).0, Err(NotDecided::NotActive));
     assert!(!bench.actor.is_active());
-    // Raft still lets it lead: it activates itself again, and decides against the image as it is.
+    // The node is still the Raft leader, so it activates itself again and decides on the current image.
     let waiting = bench.ask(create(&bench, "a"));
     bench.tell_image();
     bench.now = 200;
@@ -319,7 +319,7 @@ fn an_unknown_outcome_causes_a_new_activation() {
     assert_eq!(bench.open.len(), 1);
     assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), Some(WallTime(0))));
     bench.commit();
-    // Now it would come too late.
+    // The old entry is stale after the new activation.
     assert_eq!(bench.log.replay(&late_entry), EntryOutcome::Stale);
     let again = bench.ask(create(&bench, "a"));
     bench.commit_all();

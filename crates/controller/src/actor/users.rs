@@ -16,24 +16,25 @@ pub(super) struct TokenClock {
 }
 
 impl<R: Rng> Actor<R> {
-    /// Sets the time of day for the next steps. Delegation tokens and deleted topics expire by it.
+    /// Sets the wall-clock time that the next steps use to expire delegation tokens and deleted topics.
     pub fn set_wall_time(&mut self, wall_time: WallTime) {
         self.token_clock.wall_time = wall_time;
     }
 
-    /// Sets whether delegation tokens and deleted topics are kept beyond their time.
+    /// Sets whether delegation tokens and deleted topics are kept beyond their expiry.
     pub fn suspend_expiry(&mut self, is_suspended: bool) {
         self.token_clock.is_expiry_suspended = is_suspended;
     }
 
-    /// Adds the first users of other controllers, in case this one forms the cluster. Its own win.
+    /// Adds other controllers' initial users, in case this controller forms the cluster. This
+    /// controller's own credentials take precedence.
     pub fn add_initial_users(&mut self, users: ScramUsers) {
         for (key, credential) in users {
             self.config.settings.initial_users.entry(key).or_insert(credential);
         }
     }
 
-    /// When expired tokens are removed next. Never, while there are no tokens.
+    /// The time of the next check for expired tokens. `None` if the controller is inactive or there are no tokens.
     pub(super) fn next_token_check(&self) -> Option<MonotonicTime> {
         (self.is_active() && !self.applied.tokens.is_empty()).then_some(self.token_clock.next_check)
     }
@@ -41,7 +42,8 @@ impl<R: Rng> Actor<R> {
     pub(super) fn check_tokens(&mut self, now: MonotonicTime) {
         if self.next_token_check().is_some_and(|at| now >= at) {
             if self.token_clock.is_expiry_suspended {
-                return self.token_clock.next_check = now + CHECK_INTERVAL;
+                self.token_clock.next_check = now + CHECK_INTERVAL;
+                return;
             }
             self.token_clock.next_check = now + self.config.settings.tokens.expiry_check_interval;
             self.request_internally(Internal::RemoveExpiredTokens);

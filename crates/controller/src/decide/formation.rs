@@ -13,10 +13,10 @@ pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRec
     vec![MetadataRecord::Activate { controller, epoch: None, time }]
 }
 
-/// The records that form a cluster: its id, its feature levels, its controllers, its first users,
-/// and `min.insync.replicas` of the node that forms it. They are one entry, so all or none of them
-/// take effect. New kinds of records are enabled only if all controllers can read them, or if the
-/// cluster starts closed: it needs users and ACLs at once, also if a controller is late.
+/// The records that form a cluster: its id, its feature levels, its controllers, its first users, and
+/// `min.insync.replicas` of the node that forms it. They are one entry, so all or none of them take
+/// effect. New kinds of records are enabled only if all controllers can read them, or if the cluster
+/// starts secured, because it then needs users and ACLs immediately, even if a controller is late.
 pub fn form_cluster(
     settings: &ClusterSettings,
     cluster_id: &Arc<str>,

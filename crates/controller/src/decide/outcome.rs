@@ -17,7 +17,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Wraps a decision, or a refusal without records, in the reply to its kind of request.
+    /// Wraps a decision, or a rejection without records, in the reply to its kind of request.
     pub(super) fn of<T>(
         decided: Result<Decision<T>, RequestError>,
         reply: fn(Result<T, RequestError>) -> Reply,
@@ -31,8 +31,8 @@ impl Outcome {
     /// Replays the records on a copy of the image that they were decided on.
     ///
     /// # Errors
-    /// One of them is invalid, or its level is not finalized. The outcome must not be written,
-    /// because some node could not replay it.
+    /// A record is invalid, or its level is not finalized. The outcome must not be written, because
+    /// some node could not replay it.
     pub fn check(&self, image: &MetadataImage) -> Result<(), BrokenInvariant> {
         let mut image = image.clone();
         self.records().try_for_each(|record| {
@@ -41,7 +41,7 @@ impl Outcome {
         })
     }
 
-    /// Whether it moves a part of many leaderships, so that the request has to be made again.
+    /// Whether this outcome is one step of a large leadership transfer, so that the request has to be repeated.
     pub fn is_step_of(&self, request: &Request) -> bool {
         match request {
             Request::RebalanceLeaders | Request::DemoteBroker(..) | Request::EnforceDemotions => {
@@ -52,7 +52,7 @@ impl Outcome {
         }
     }
 
-    /// The number of partitions that it creates or deletes. It was decided on `image`.
+    /// The number of partitions that this outcome creates or deletes. `image` is the image that it was decided on.
     pub fn mutations(&self, image: &MetadataImage) -> usize {
         let each = self.records().map(|record| match record {
             MetadataRecord::CreatePartition { .. } => 1,

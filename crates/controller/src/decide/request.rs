@@ -47,7 +47,7 @@ pub enum Request {
     AlterPartition(AlterPartition),
     AlterRemoteLogs(AlterRemoteLogs),
     ReportRemovals(ReportRemovals),
-    /// Forgets the deleted topics whose time is over. Requested by the controller itself.
+    /// Forgets the deleted topics that have expired. Requested by the controller itself.
     ExpireDeletedTopics,
     AllocateProducerIds(BrokerReference),
     /// Records the features that the controllers have reported. Requested by the controller itself.
@@ -64,7 +64,7 @@ pub enum Request {
 }
 
 impl Request {
-    /// The reply that refuses this request as a whole.
+    /// The reply that rejects this request as a whole.
     pub fn rejected(&self, error: RequestError) -> Reply {
         match self {
             Request::RegisterBroker(_) => Reply::RegisterBroker(Err(error)),

@@ -20,15 +20,15 @@ const ROUND: Duration = Duration::from_secs(1);
 const SLOW_ROUNDS: u32 = 3;
 /// How many times slower than its peers a broker has to be.
 const SLOW_FACTOR: u32 = 5;
-/// A demoted broker has not recovered while it exceeds half the threshold and its peers by this factor,
-/// for this many consecutive rounds.
+/// A demoted broker is still slow if its delay reaches both half the threshold and this multiple of its
+/// peers' delay, for `UNRECOVERED_ROUNDS` consecutive rounds.
 const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
 /// With a single peer, there is no majority that says what is normal.
 const MIN_PEERS: usize = 2;
-/// How long a peer's value counts. A slow flush is reported later than its peers' fast ones.
+/// How long a peer's median is used for comparisons. A slow flush is reported later than its peers' fast ones.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
-/// Slow rounds are consecutive if only rounds without a value are between them, for at most this long.
+/// Rounds without samples do not end a streak of slow rounds, unless the gap is longer than this.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
 const MAX_SAMPLES: usize = 64;
 
@@ -68,7 +68,7 @@ pub struct Degradation {
 
 #[derive(Debug, Default)]
 struct Measurements {
-    /// In the order of `RESOURCES`.
+    /// One series for each resource, in the order of `RESOURCES`.
     series: [Series; 2],
     /// Since when a demoted broker has worked normally.
     quiet_since: Option<MonotonicTime>,
@@ -105,7 +105,8 @@ impl Series {
 }
 
 impl Degradation {
-    /// Compares two successive images. Every controller does, so the next active one knows of relapses.
+    /// Records the demotions that ended between two images. Runs on every controller, so that relapses
+    /// are recognized after a failover.
     pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         for (id, demotion) in before.demotions.iter().filter(|(id, _)| !after.is_demoted(**id)) {
             self.ended.insert(*id, (now, demotion.quiet_period_ms));
@@ -113,18 +114,19 @@ impl Degradation {
         self.ended.retain(|_, (at, _)| now.since(*at) < RELAPSE_WINDOW);
     }
 
-    /// The controller no longer gets heartbeats.
+    /// Called when the controller becomes inactive and no longer receives heartbeats.
     pub fn forget_measurements(&mut self) {
         self.round_ends = None;
         self.brokers.clear();
     }
 
-    /// Takes the delays of a heartbeat. Returns the effects if it ends a round. `file` has the settings
-    /// of this controller.
+    /// Records a heartbeat's delays. Returns the effects if the heartbeat ends a round. `file` has the
+    /// settings of this controller.
     pub fn heartbeat(
         &mut self,
         now: MonotonicTime,
-        (image, file): (&MetadataImage, &StaticSettings),
+        image: &MetadataImage,
+        file: &StaticSettings,
         sender: BrokerReference,
         delays: Delays,
     ) -> Option<Vec<DegradationEffect>> {
@@ -156,7 +158,7 @@ impl Degradation {
         self.brokers.values_mut().flat_map(|it| &mut it.series).for_each(|series| series.close_round(now));
         let mut slow: Vec<(BrokerReference, Slowness)> = Vec::new();
         for broker in Vec::from_iter(self.brokers.keys().copied()) {
-            let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, (broker, resource), threshold_ms));
+            let [cpu, disk] = [0, 1].map(|resource| self.compare(now, image, broker, resource, threshold_ms));
             slow.extend(cpu.or(disk).map(|slowness| (broker, slowness)));
         }
         let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
@@ -188,7 +190,8 @@ impl Degradation {
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
-        (broker, resource): (BrokerReference, usize),
+        broker: BrokerReference,
+        resource: usize,
         threshold_ms: u32,
     ) -> Option<Slowness> {
         let delay_ms = self.brokers.get(&broker)?.series[resource].current(now)?;

@@ -33,7 +33,7 @@ impl Cluster {
         Cluster { image, file: StaticSettings::new(), degradation: Degradation::default(), now_ms: 0 }
     }
 
-    /// Sends heartbeats every 200 ms until a second, and commits the effects. Returns them with their seconds.
+    /// Sends heartbeats every 200 ms until `until_s`, and commits the effects. Returns them with their seconds.
     fn run(&mut self, until_s: u64, reports: Reports) -> Vec<String> {
         let mut log = Vec::new();
         while self.now_ms < until_s * 1000 {
@@ -42,7 +42,7 @@ impl Cluster {
                 let sender = BrokerReference { broker: id, broker_epoch: BrokerEpoch(1) };
                 let delays = reports(id.0, self.now_ms);
                 for effect in
-                    self.degradation.heartbeat(now, (&self.image, &self.file), sender, delays).unwrap_or_default()
+                    self.degradation.heartbeat(now, &self.image, &self.file, sender, delays).unwrap_or_default()
                 {
                     log.push(format!("{}: {}", self.now_ms / 1000, self.commit(now, effect)));
                 }

@@ -7,11 +7,11 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 use super::Delays;
 use crate::decide::BrokerReference;
 
-/// Numbers a `BrokerSession` stream. The driver never uses a number twice.
+/// Identifies a `BrokerSession` stream. The driver never uses a number twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamId(pub u64);
 
-/// Numbers an attempt to connect to a broker.
+/// Identifies an attempt to connect to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProbeId(pub u64);
 
@@ -47,9 +47,9 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Log directories that went offline since the broker registered.
     pub offline_directories: Vec<DirectoryId>,
-    /// The generations of its online log directories.
+    /// The generations of the broker's online log directories.
     pub generations: Generations,
-    /// Its logs of partitions without a leader that it has not reported on this stream yet.
+    /// The broker's logs of leaderless partitions, unless already reported on this stream.
     pub logs: Vec<LogReport>,
     pub delays: Delays,
 }
@@ -60,11 +60,10 @@ pub enum ProbeResult {
     Responded,
     /// The address refused the connection, or cannot be reached or resolved.
     Rejected,
-    /// Nothing came back in time.
+    /// The connection attempt timed out.
     NoResponse,
 }
 
-/// The answer to a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatReply {
     /// `None`; or `StaleBrokerEpoch` or `BrokerIdNotRegistered`, after which the broker has to
@@ -79,14 +78,14 @@ pub struct HeartbeatReply {
     pub unclean_leader_election: bool,
 }
 
-/// Why a broker counts as dead.
+/// Why a broker is considered dead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Expiry {
     /// No heartbeat came for this long.
     Silent(Duration),
-    /// It has no connection to the controller, and refuses one.
+    /// The broker is disconnected from the controller, and its address refuses connections.
     Rejected,
-    /// It does not answer an attempt to connect.
+    /// An attempt to connect to the broker timed out.
     NoResponse,
 }
 

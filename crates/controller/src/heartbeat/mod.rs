@@ -21,7 +21,8 @@ pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
 pub use sessions::{BrokerPosition, Sessions};
 
-/// How long a broker may take to accept a connection. A killed container never refuses one.
+/// How long a broker may take to accept a connection. Connections to a killed container time out
+/// instead of being refused.
 pub const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

@@ -10,13 +10,13 @@ use super::{
 };
 use crate::decide::{BrokerReference, Liveness};
 
-/// How long to wait for the result of a probe that the driver does not report.
+/// A probe is treated as timed out if the driver reports no result within this time.
 const PROBE_GIVEN_UP: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
 
-/// How long a broker that leads nothing any more waits for a broker that lags.
+/// How long a stopping broker that has handed over its leaderships waits for other brokers to apply that change.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// How long it may take to commit and answer the registration of a broker with very many replicas.
+/// How long it may take to commit and respond to the registration of a broker with very many replicas.
 const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 
 /// The sessions of all brokers, on the active controller. Each step gets the committed image.
@@ -37,9 +37,9 @@ pub struct Sessions {
 pub struct BrokerPosition {
     pub broker: BrokerId,
     pub metadata_version: u64,
-    /// The time since its last heartbeat.
+    /// The time since the broker's last heartbeat.
     pub silence: Duration,
-    /// The time since it last had all metadata.
+    /// The time since the broker last had all metadata.
     pub since_caught_up: Option<Duration>,
 }
 
@@ -49,18 +49,18 @@ struct Session {
     stream: Option<StreamId>,
     last_heard: MonotonicTime,
     metadata_version: u64,
-    /// The committed version at its last heartbeat.
+    /// The committed version at the broker's last heartbeat.
     committed: u64,
     caught_up_at: Option<MonotonicTime>,
     /// While the broker is fenced: the metadata version that it has to reach before it is unfenced.
-    /// It is a version in which the broker is already fenced. Before that, the broker may still
-    /// believe that it leads partitions which others lead by now.
+    /// That version already shows the broker as fenced. Before that, the broker may still believe that
+    /// it leads partitions which others lead by now.
     unfenced_from: Option<u64>,
     offline_directories: Vec<DirectoryId>,
     /// Whether the session was reported as expired. It is reported again only after another
     /// heartbeat.
     has_expired: bool,
-    /// When its inter-broker address refused a probe, unless a later probe was accepted.
+    /// When the broker's inter-broker address refused a probe, unless a later probe was accepted.
     rejected_at: Option<MonotonicTime>,
     has_logged_rejection: bool,
     wants_shutdown: bool,
@@ -72,7 +72,7 @@ struct Session {
 struct Probe {
     reference: BrokerReference,
     started: MonotonicTime,
-    /// This controller was paused during the probe, so a missing answer proves nothing.
+    /// This controller was paused during the probe, so a timeout proves nothing.
     was_interrupted: bool,
 }
 
@@ -102,7 +102,7 @@ impl Sessions {
         }
     }
 
-    /// A broker has registered. It does not count as gone while its first heartbeat may still come.
+    /// Starts a session for a newly registered broker, so that it is not considered dead before its first heartbeat.
     pub fn await_heartbeat(&mut self, now: MonotonicTime, reference: BrokerReference) {
         self.discount_pause(now);
         if self.by_broker.get(&reference.broker).is_none_or(|session| session.has_expired && session.stream.is_none()) {
@@ -121,10 +121,11 @@ impl Sessions {
         live.find(|(_, session)| session.metadata_version < version).map(|(id, _)| *id)
     }
 
-    /// The broker could not be fenced. If it stays silent, its session expires once more.
+    /// Restarts the session of a broker that could not be fenced, so that it expires again without heartbeats.
     pub fn expire_again(&mut self, now: MonotonicTime, broker: BrokerId) {
         if let Some(session) = self.by_broker.get_mut(&broker) {
-            (session.has_expired, session.last_heard) = (false, now);
+            session.has_expired = false;
+            session.last_heard = now;
         }
     }
 
@@ -141,8 +142,8 @@ impl Sessions {
         heard.map(position).collect()
     }
 
-    /// The controller became active. Every broker that may lead gets a full session. Brokers
-    /// without a stream to this controller are probed at once.
+    /// Starts a full-length session for every unfenced broker when the controller becomes active.
+    /// Brokers without a stream to this controller are probed immediately.
     pub fn activate(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.is_active = true;
         self.pauses = PauseDetector::new(now, self.timeout / 2);
@@ -222,8 +223,7 @@ impl Sessions {
                     }
                     true
                 }
-                // A fenced broker may still send heartbeats on its stream. Its session ends only if
-                // it has none.
+                // A fenced broker may still send heartbeats on its stream. Its session ends only if it has no stream.
                 Some(BrokerState::Fenced) => {
                     session.has_expired |= is_due;
                     !is_due || session.stream.is_some()
@@ -250,15 +250,15 @@ impl Sessions {
         Some(due.min(self.pauses.last_look() + self.timeout / 4))
     }
 
-    /// A paused controller receives nothing. So the time of a pause does not count against sessions
-    /// and probes.
+    /// Extends sessions and probes by the time that this controller was paused, because it received nothing then.
     pub(super) fn discount_pause(&mut self, now: MonotonicTime) {
         let Some(gap) = self.pauses.look(now) else { return };
         for session in self.by_broker.values_mut() {
             session.last_heard = session.last_heard + gap;
         }
         for probe in self.probes.values_mut() {
-            (probe.started, probe.was_interrupted) = (probe.started + gap, true);
+            probe.started = probe.started + gap;
+            probe.was_interrupted = true;
         }
     }
 
@@ -312,7 +312,8 @@ impl Sessions {
     }
 
     fn reply(&self, image: &MetadataImage, error: ErrorCode, fenced: bool, may_shut_down: bool) -> HeartbeatReply {
-        let (metadata_version, unclean_leader_election) = (image.version, self.unclean_leader_election);
+        let metadata_version = image.version;
+        let unclean_leader_election = self.unclean_leader_election;
         HeartbeatReply { error, fenced, may_shut_down, metadata_version, unclean_leader_election }
     }
 
@@ -369,7 +370,7 @@ impl Sessions {
     }
 
     fn probe(&mut self, now: MonotonicTime, broker: &BrokerRegistration, effects: &mut Vec<SessionEffect>) {
-        // Registrations without an inter-broker listener are refused. Without one, only the session
+        // Registrations without an inter-broker listener are rejected. Without one, only the session
         // timeout would reveal a dead broker.
         let Some(listener) = broker.inter_broker() else { return };
         let probe = ProbeId(self.next_probe);
@@ -399,8 +400,8 @@ impl Sessions {
         }
         let is_fresh = now.since(session.last_heard) < 3 * HEARTBEAT_INTERVAL;
         if result == ProbeResult::NoResponse && (probe.was_interrupted || session.stream.is_some() && is_fresh) {
-            // The broker's own stream is open and was heard just now, so a single lost packet
-            // proves nothing. Its next heartbeat or the next probe will.
+            // A timeout proves nothing if this controller was paused or the broker has just sent a
+            // heartbeat: a single packet may have been lost. Probe again.
             self.probe(now, broker, effects);
             return;
         }
@@ -442,15 +443,17 @@ impl Session {
         let is_running = self.rejected_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
         let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_rejection) else { return };
         self.has_logged_rejection = true;
-        let (id, host, port) = (broker.id, &listener.host, listener.port);
+        let id = broker.id;
+        let host = &listener.host;
+        let port = listener.port;
         tracing::warn!(
             "broker {id} is running, but connecting to its inter-broker address {host}:{port} failed. Followers need \
              that address to replicate: check advertised.listeners of broker {id}, DNS and firewalls"
         );
     }
 
-    /// Notes when the broker last had all metadata. If it has now what was committed at its last
-    /// heartbeat, it had everything then.
+    /// Records when the broker was last caught up. A broker that has reached the version committed at
+    /// its previous heartbeat is considered caught up as of that heartbeat.
     fn note_version(&mut self, now: MonotonicTime, version: u64, committed: u64) {
         if version >= committed {
             self.caught_up_at = Some(now);
@@ -461,9 +464,8 @@ impl Session {
     }
 }
 
-/// What a heartbeat asks for depends on the broker's state. A fenced broker has caught up when it
-/// knows everything that was decided before this controller first heard of it as fenced: its
-/// registration, and the new leaders of its partitions.
+/// Requests the state change that a heartbeat implies. A fenced broker has caught up when it knows everything that was
+/// decided before this controller first heard of it as fenced: its registration, and the new leaders of its partitions.
 fn request_state_change(
     broker: &BrokerRegistration,
     heartbeat: &Heartbeat,

@@ -38,7 +38,7 @@ fn reference(id: i32, epoch: i64) -> BrokerReference {
     BrokerReference { broker: BrokerId(id), broker_epoch: BrokerEpoch(epoch) }
 }
 
-/// Sessions of an active controller, with what they wanted so far.
+/// The sessions of an active controller, with the effects that they have produced so far.
 struct Bench {
     sessions: Sessions,
     image: MetadataImage,
@@ -57,7 +57,7 @@ impl Bench {
         (bench, effects)
     }
 
-    /// The controller runs until then.
+    /// Advances the controller's clock to `ms`.
     fn run_until(&mut self, ms: u64) {
         for ms in (self.now..ms).step_by(200) {
             self.sessions.discount_pause(at(ms));
@@ -114,7 +114,7 @@ fn respond(stream: u64, error: ErrorCode, fenced: bool, may_shut_down: bool) -> 
     SessionEffect::Reply { stream: StreamId(stream), reply }
 }
 
-/// The same answer, given when the metadata had another version.
+/// The same heartbeat response with another metadata version.
 fn at_version(metadata_version: u64, response: SessionEffect) -> SessionEffect {
     match response {
         SessionEffect::Reply { stream, reply } => {
@@ -167,7 +167,7 @@ fn a_broken_stream_alone_does_not_expire_the_session() {
     let probe = only_probe(&bench.broken(200, 7));
     assert_eq!(bench.sessions.liveness(BrokerId(1)), Liveness::Unheard);
     assert_eq!(bench.probed(210, probe, ProbeResult::Responded), []);
-    // It comes back on another stream; its old one, breaking late, means nothing.
+    // The broker reconnects on another stream, so a late failure of its old stream is ignored.
     bench.hear(220, 8, reference(1, 10));
     assert_eq!(bench.broken(230, 7), []);
     assert_eq!(bench.tick(1219), []);
@@ -205,7 +205,7 @@ fn a_peers_report_only_starts_a_probe() {
     let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
     let probe = only_probe(&bench.step(150, report.clone()));
     assert_eq!(bench.step(151, report.clone()), [], "one probe at a time");
-    // Unanswered, but a heartbeat has just arrived on its stream: probe again.
+    // The probe times out, but the broker has just sent a heartbeat, so it is probed again.
     let probe = only_probe(&bench.probed(250, probe, ProbeResult::NoResponse));
     bench.hear(260, 7, reference(1, 10));
     assert_eq!(bench.probed(350, probe, ProbeResult::NoResponse), []);
@@ -263,7 +263,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
         |metadata_version, wants_fence| Heartbeat { metadata_version, wants_fence, ..heartbeat(reference(1, 49)) };
     assert_eq!(bench.hear_with(1, 7, beat(50, true)), [fenced()]);
     assert_eq!(bench.hear_with(2, 7, beat(49, false)), [fenced()]);
-    // It need not have applied what is decided from now on.
+    // The broker need not have applied what is decided from now on.
     bench.image.version = 60;
     let unfence = SessionEffect::Unfence(reference(1, 49));
     assert_eq!(bench.hear_with(3, 7, beat(50, false)), [unfence, at_version(60, fenced())]);
@@ -276,7 +276,7 @@ fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
     assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10), SILENT)]);
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
     bench.image.version = 51;
-    // It is back and does not know yet that its partitions have other leaders.
+    // The broker is back and does not know yet that its partitions have other leaders.
     let fenced = || at_version(51, respond(7, ErrorCode::None, true, false));
     assert_eq!(bench.hear(2000, 7, reference(1, 10)), [fenced()]);
     let knows = Heartbeat { metadata_version: 51, ..heartbeat(reference(1, 10)) };

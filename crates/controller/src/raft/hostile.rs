@@ -18,7 +18,7 @@ use super::types::convert::{
 };
 use super::types::{EncodedEntry, Entry, LogId, SnapshotMeta};
 
-/// The one index that values are read back under.
+/// The log index under which the fuzzed values are stored and read.
 const INDEX: u64 = 9;
 const CRC_BYTES: usize = 4;
 
@@ -62,7 +62,7 @@ pub(crate) fn stored_values(values: &[&[u8]], mend: bool) {
 }
 
 pub(crate) fn message(kind: u8, bytes: Bytes) {
-    // A refusal is as good as a success here.
+    // Errors are ignored: malformed input may be rejected, but must not cause a panic.
     match kind % 6 {
         0 => drop(pb::AppendEntriesRequest::decode(bytes).map(append_from_pb)),
         1 => drop(pb::AppendEntriesReply::decode(bytes).map(|m| append_reply_from_pb(&m))),

@@ -20,20 +20,21 @@ use super::types::convert::{
     required_vote, snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
 };
 
-/// Answers the requests of other controllers.
+/// Handles the requests of other controllers.
 pub(crate) struct RaftService {
     quorum: Arc<Quorum>,
 }
 
 impl RaftService {
     pub fn server(quorum: Arc<Quorum>) -> Authorized<RaftServer<RaftService>> {
-        let (feed, authorizer) = (quorum.feed().clone(), quorum.authorizer.clone());
+        let feed = quorum.feed().clone();
+        let authorizer = quorum.authorizer.clone();
         let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
         // Uses the stored ACLs even at startup: no quorum could form if its members had no permissions.
         Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 
-    /// Refuses messages for another cluster or member. Addresses may be reused by other nodes.
+    /// Rejects messages for another cluster or member. Addresses may be reused by other nodes.
     fn check(&self, envelope: Option<&pb::Envelope>) -> Result<RaftId, Status> {
         let envelope = envelope.ok_or_else(|| malformed(&ConvertError::Missing("envelope")))?;
         let own_id = self.quorum.identity.raft_id();
@@ -103,7 +104,8 @@ impl raft_server::Raft for RaftService {
     ) -> Result<Response<pb::AppendEntriesReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = request.into_inner();
-        let (acknowledged, reformed_at_ms) = (acknowledged_from_pb(&request.acknowledged), request.reformed_at_ms);
+        let acknowledged = acknowledged_from_pb(&request.acknowledged);
+        let reformed_at_ms = request.reformed_at_ms;
         let request = append_from_pb(request).map_err(|e| malformed(&e))?;
         let log_ids: Vec<_> =
             request.prev_log_id.into_iter().chain(request.entries.iter().map(|it| it.log_id)).collect();
@@ -165,7 +167,7 @@ impl raft_server::Raft for RaftService {
         }
     }
 
-    /// A stream without messages. It stays open as long as this process lives.
+    /// Opens an idle stream that stays open while this process runs. Followers use it to detect the leader's failure.
     async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<IdleStream>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         Ok(Response::new(Box::pin(stream::pending())))

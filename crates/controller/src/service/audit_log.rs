@@ -1,8 +1,9 @@
 use crate::actor::Audit;
 
-/// Writes a line for each change. The change is a field, so that the log quotes what clients chose.
+/// Writes a line for each change. The change is a field, so that the log quotes client-supplied text.
 pub(super) fn write(Audit { caller, changes, is_certain }: &Audit) {
-    let (principal, address) = (caller.principal.to_string(), caller.host());
+    let principal = caller.principal.to_string();
+    let address = caller.host();
     for change in changes {
         tracing::info!(
             target: "raftsman_audit::change",

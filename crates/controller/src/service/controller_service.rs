@@ -24,13 +24,13 @@ use crate::raft::{Quorum, QuorumState};
 /// How long a request may take before its outcome is reported as unknown.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Answers the requests of brokers.
+/// Handles the requests of brokers.
 pub(crate) struct ControllerService {
     quorum: Arc<Quorum>,
     states: watch::Receiver<QuorumState>,
     inputs: mpsc::Sender<Input>,
     next_stream: AtomicU64,
-    /// The runtime for watchers. It is the actor's, not Raft's.
+    /// The runtime that streams metadata to watchers: the actor's, not Raft's.
     feeders: Handle,
 }
 
@@ -52,8 +52,7 @@ impl ControllerService {
         self.quorum.identity().binding().map(|binding| binding.cluster_id)
     }
 
-    /// The metadata versions of the connected brokers. Empty if this controller is too busy to
-    /// answer.
+    /// The metadata versions of the connected brokers. Empty if this controller is too busy to respond.
     async fn broker_positions(&self) -> Vec<pb::BrokerPosition> {
         let (response, positions) = oneshot::channel();
         if self.inputs.try_send(Input::BrokerPositions(response)).is_err() {
@@ -70,7 +69,7 @@ impl ControllerService {
         positions.into_iter().map(position).collect()
     }
 
-    /// Whether the sender belongs to this cluster, as far as both know theirs.
+    /// Whether the sender belongs to this cluster. True if either side does not know its cluster id yet.
     fn is_ours(&self, cluster_id: &str) -> bool {
         cluster_id.is_empty() || self.cluster_id().is_none_or(|ours| *ours == *cluster_id)
     }
@@ -90,12 +89,11 @@ impl ControllerService {
 
     fn leader_address(&self) -> Option<String> {
         let state = self.states.borrow();
-        // If this controller is about to become active, a hint would send the broker back here at
-        // once.
+        // If this controller is about to become active, a hint would send the broker back here immediately.
         if state.leads_in_term.is_some() { None } else { state.leader_address.clone() }
     }
 
-    /// Passes a request to the driver and waits for the answer.
+    /// Passes a request to the driver and waits for the response.
     async fn decide(
         &self,
         request: Result<decide::Request, ConvertError>,
@@ -246,7 +244,7 @@ impl controller_server::Controller for ControllerService {
         let (_, extensions, mut request) = request.into_parts();
         self.check(request.sender.as_ref())?;
         if self.states.borrow().leads_in_term.is_none() {
-            // The active controller may support more versions.
+            // Redirect before decoding, because the active controller may support more API versions.
             return Err(reply::not_active(self.leader_address().as_deref()));
         }
         let peer = extensions.get::<Caller>().ok_or_else(|| Status::unauthenticated("the caller is not named"))?;

@@ -8,7 +8,8 @@ use raftsman_metadata::{CLOCK_SKEW_MAX_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-/// How long the reading of a node's clock is used, unless it outvotes a running node.
+/// How long a node's clock reading is used. Older readings are kept while a running node disagrees with the last
+/// majority.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
 /// How long a new leader waits for a majority of all nodes. After that, a majority of the running
 /// nodes is enough, so that dead brokers do not suspend retention forever.
@@ -22,12 +23,12 @@ pub(super) struct DeletionMonitor {
     offsets: BTreeMap<BrokerId, (i64, MonotonicTime)>,
     /// The other voters that can report their clocks. `None` until they have been asked.
     voters: Option<BTreeSet<BrokerId>>,
-    /// Until then, nodes that have not reported count against a majority.
+    /// Until this time, a majority of all nodes is required, including nodes that have not reported.
     waits_until: MonotonicTime,
     clocks: Clocks,
     /// The offset of the last majority's clocks.
     last_majority: Option<i64>,
-    /// `None` until a broker has reported.
+    /// The merged suspensions of all brokers. `None` until a broker has reported.
     suspensions: Option<Suspensions>,
 }
 
@@ -42,7 +43,7 @@ enum Clocks {
     Majority(i64),
 }
 
-/// `expected` is the number of nodes of which more than half have to agree.
+/// Looks for a majority of clocks that agree. The majority must also be more than half of `expected` nodes.
 fn compare(mut offsets: Vec<i64>, expected: usize) -> Clocks {
     offsets.sort_unstable();
     let group_from = |first: usize| {
@@ -62,7 +63,8 @@ fn millis(now: MonotonicTime) -> i64 {
 
 impl DeletionMonitor {
     pub fn new(node_id: BrokerId, now: MonotonicTime) -> DeletionMonitor {
-        let (offsets, waits_until) = (BTreeMap::new(), now + WAIT_TIMEOUT);
+        let offsets = BTreeMap::new();
+        let waits_until = now + WAIT_TIMEOUT;
         DeletionMonitor {
             node_id,
             offsets,
@@ -74,7 +76,7 @@ impl DeletionMonitor {
         }
     }
 
-    /// Takes the clocks of the other voters. `own` is this node's clock.
+    /// Records the clocks of the other voters. `own` is this node's clock.
     pub fn voters_surveyed(
         &mut self,
         (now, own): (MonotonicTime, WallTime),
@@ -85,7 +87,7 @@ impl DeletionMonitor {
         self.update(now, own, image, clocks.iter().filter_map(|(id, time)| Some((*id, (*time)?))));
     }
 
-    /// Takes a broker's clock and suspensions, and returns those of the cluster.
+    /// Records a broker's clock and suspensions, and returns the cluster's.
     pub fn check(
         &mut self,
         (now, own): (MonotonicTime, WallTime),
@@ -106,7 +108,8 @@ impl DeletionMonitor {
             let ahead_ms = offset.saturating_sub(reference?);
             (ahead_ms.unsigned_abs() > CLOCK_SKEW_MAX_MS).then_some(pb::ClockSkew { node_id: id.0, ahead_ms })
         });
-        let (suspensions, skews) = (suspensions_to_pb(suspensions), skews.collect());
+        let suspensions = suspensions_to_pb(suspensions);
+        let skews = skews.collect();
         pb::CheckDeletionReply { suspensions, skews, majority_time_ms: self.majority_time(now).map(|time| time.0) }
     }
 
@@ -132,7 +135,7 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        // Before the replay of the log, the brokers are not known.
+        // End the wait only after a broker has reported: until the log is replayed, the brokers are not known.
         if self.suspensions.is_some() {
             self.waits_until = now;
         }

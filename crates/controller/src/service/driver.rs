@@ -21,7 +21,7 @@ use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
 use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
-/// The answer to a request, and the version that it is based on.
+/// The response to a request, and the metadata version that it is based on.
 pub(crate) type RequestResult = Result<(Reply, u64), NotDecided>;
 
 /// What the gRPC handlers send to the driver.
@@ -224,7 +224,7 @@ impl Driver {
                 let id = RequestId(self.next_request);
                 self.next_request += 1;
                 if self.actor.is_none() {
-                    // The receiver may have given up.
+                    // The request may have timed out.
                     let _ = response.send(Err(NotDecided::NotActive));
                     return;
                 }
@@ -246,13 +246,13 @@ impl Driver {
             Input::Clocks(clocks) => self.deletion.voters_surveyed(self.clocks(), &self.quorum.feed().image(), &clocks),
             Input::CheckDeletion(request, response) => {
                 if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
-                    // The receiver may have given up.
+                    // The request may have been cancelled.
                     let _ = response.send(self.deletion.check(self.clocks(), actor.image(), &request));
                 }
             }
             Input::BrokerPositions(response) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
-                // The receiver may have given up.
+                // The request may have timed out.
                 let _ = response.send(positions.unwrap_or_default());
             }
         }
@@ -276,13 +276,12 @@ impl Driver {
             Effect::Propose { proposal, entry } => self.propose(proposal, entry),
             Effect::Reply { id, reply, version } => {
                 if let Some(response) = self.responses.remove(&id) {
-                    // The receiver may have given up.
+                    // The request may have timed out.
                     let _ = response.send(reply.map(|reply| (reply, version)));
                 }
             }
             Effect::RespondToHeartbeat { stream, reply } => {
-                // If a broker does not read its answers, this one is dropped. Its session
-                // continues.
+                // The response is dropped if the broker's queue is full. The broker's session continues.
                 if let Some((replies, _)) = self.streams.get(&stream)
                     && replies.try_send(reply).is_err()
                 {
@@ -309,7 +308,8 @@ impl Driver {
     }
 
     fn propose(&self, proposal: ProposalId, entry: MetadataEntry) {
-        let (quorum, done) = (self.quorum.clone(), self.done.clone());
+        let quorum = self.quorum.clone();
+        let done = self.done.clone();
         tokio::spawn(boxed(async move {
             let outcome = match quorum.propose(&entry).await {
                 Proposal::Applied { outcome: EntryOutcome::Applied, version } => ProposalOutcome::Applied { version },
@@ -317,13 +317,14 @@ impl Driver {
                 Proposal::Rejected => ProposalOutcome::NotProposed,
                 Proposal::Unknown => ProposalOutcome::Unknown,
             };
-            // The driver ends only with the controller.
+            // Sending fails only during shutdown.
             let _ = done.send(TaskResult::Proposed { proposal, outcome });
         }));
     }
 
     fn probe(&self, probe: ProbeId, host: Arc<str>, port: u16) {
-        let (quorum, done) = (self.quorum.clone(), self.done.clone());
+        let quorum = self.quorum.clone();
+        let done = self.done.clone();
         tokio::spawn(boxed(async move {
             // Brokers are assumed to be about as far away as controllers.
             let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
@@ -331,13 +332,14 @@ impl Driver {
                 Dial::Rejected => ProbeResult::Rejected,
                 Dial::NoResponse => ProbeResult::NoResponse,
             };
-            // The driver ends only with the controller.
+            // Sending fails only during shutdown.
             let _ = done.send(TaskResult::Probed { probe, result });
         }));
     }
 
     fn plan_moves(&self, image: MetadataImage) {
-        let (loads, done) = (self.loads.clone(), self.done.clone());
+        let loads = self.loads.clone();
+        let done = self.done.clone();
         tokio::spawn(boxed(async move {
             let figures = loads.figures(&image).await;
             let planned = tokio::task::spawn_blocking(move || propose_moves(&image, &figures)).await;
@@ -345,7 +347,7 @@ impl Driver {
                 tracing::error!("the balancer made no plan: {error}");
                 Vec::new()
             });
-            // The driver ends only with the controller.
+            // Sending fails only during shutdown.
             let _ = done.send(TaskResult::Planned(moves));
         }));
     }

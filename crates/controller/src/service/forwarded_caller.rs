@@ -6,10 +6,10 @@ use raftsman_types::{Caller, ErrorCode};
 
 use crate::decide::RequestError;
 
-/// With an authorizer, a request that names no principal gets the rights of the peer that sent it.
+/// With an authorizer, a request that names no principal gets the permissions of the peer that sent it.
 ///
 /// # Errors
-/// The sender relies on this controller to check the caller's rights, and it has no authorizer.
+/// The sender relies on this controller to authorize the caller, but this controller has no authorizer.
 pub(super) fn settle(authorizer: &Authorizer, peer: &Caller, request: &mut ForwardRequest) -> Result<(), RequestError> {
     if request.needs_authorizer && !authorizer.is_configured() {
         let message = "The active controller cannot authorize the client: set authorizer.class.name on all controllers, as on \
@@ -17,7 +17,8 @@ pub(super) fn settle(authorizer: &Authorizer, peer: &Caller, request: &mut Forwa
         return Err(RequestError { code: ErrorCode::ClusterAuthorizationFailed, message: message.to_owned() });
     }
     if request.principal.is_empty() && authorizer.is_configured() {
-        (request.principal, request.client_address) = (peer.principal.to_string(), peer.host());
+        request.principal = peer.principal.to_string();
+        request.client_address = peer.host();
     }
     Ok(())
 }

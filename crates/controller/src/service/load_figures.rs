@@ -16,17 +16,17 @@ use tokio::time::{Instant, timeout};
 
 use crate::decide::LoadFigures;
 
-/// Sizes change slowly, and brokers read them from many files.
+/// How long replica sizes are cached. Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Enough for a million replicas.
+/// A response of this size is enough for a million replicas.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
-/// The first version that tells how full disks are (KIP-827).
+/// The first version of DescribeLogDirs that reports total and usable bytes (KIP-827).
 const VERSION: i16 = 4;
 
 type Surveyed = (Instant, Arc<LoadFigures>);
 
-/// The last answers of the brokers. Clones share them.
+/// Collects and caches the brokers' replica sizes and disk usage. Clones share the cache.
 #[derive(Clone)]
 pub(crate) struct LoadSurvey {
     security: Security,
@@ -38,7 +38,7 @@ impl LoadSurvey {
         LoadSurvey { security, last: Arc::default() }
     }
 
-    /// The figures of all brokers that answer. The others' replicas count as far as others have them.
+    /// The sizes from all brokers that respond. A partition's size is that of its largest reported replica.
     pub async fn figures(&self, image: &MetadataImage) -> Arc<LoadFigures> {
         if let Some((at, figures)) = &*self.last.lock()
             && at.elapsed() < VALID_FOR

@@ -31,8 +31,7 @@ fn text(value: &str) -> Str {
 
 pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
     let sender = reference(sender(request.sender.as_ref())?);
-    // These versions have every field of the earlier form. The response to CreateTopics does not
-    // contain settings.
+    // These versions have every field of `Administer`. The response to CreateTopics does not contain settings.
     let (version, request) = match request.operation.as_ref().ok_or(ConvertError::Missing("operation"))? {
         Operation::CreateTopics(r) => (4, KafkaRequest::CreateTopics(create_topics(r))),
         Operation::DeleteTopics(r) => (6, KafkaRequest::DeleteTopics(delete_topics(r)?)),
@@ -195,7 +194,7 @@ pub(super) fn administered(
             let responses = response.responses.iter();
             responses.map(|r| result(r.error_code, r.error_message.as_ref(), &r.resource_name)).collect()
         }
-        // The earlier form has no other requests.
+        // `Administer` has no other requests.
         _ => names.iter().map(|name| result(ErrorCode::UnknownServerError.code(), None, name)).collect(),
     };
     Ok(pb::AdministerReply { results, version })

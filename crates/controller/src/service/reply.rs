@@ -36,7 +36,7 @@ pub(super) fn not_decided(reason: NotDecided, active: Option<&str>) -> Status {
     }
 }
 
-/// The reply does not fit the request. This is an internal error and must not look like a result.
+/// The status for a reply whose type does not match the request. This internal error must not look like a result.
 pub(super) fn mismatched(reply: &Reply) -> Status {
     tracing::error!(?reply, "the controller returned the response to a different request");
     Status::internal("the controller responded to a different request")
@@ -106,7 +106,7 @@ pub(super) fn alter_remote_logs(reply: Reply) -> Result<pb::AlterRemoteLogsReply
     }
 }
 
-/// The code of a reply that has nothing else.
+/// Converts a reply that consists only of an error code.
 pub(super) fn error_code(reply: Reply) -> Result<i32, Status> {
     match reply {
         Reply::Done(Ok(())) => Ok(0),

@@ -7,8 +7,8 @@ use tonic::{Request, Response, Status};
 
 use crate::raft::{MetadataFeed, Quorum};
 
-/// Tells nodes that still wait for a takeover from Kafka, or for the way back, that this controller
-/// runs, and in which cluster.
+/// Tells nodes that still wait for a takeover from Kafka, or for a rollback to Kafka, that this controller runs, and in
+/// which cluster.
 pub(crate) struct RunningNotice(Arc<MetadataFeed>);
 
 impl RunningNotice {

@@ -12,7 +12,7 @@ use super::driver::Input;
 use super::reply;
 use crate::heartbeat::{SessionEvent, StreamId};
 
-/// The most answers that wait for the broker to read them.
+/// The maximum number of heartbeat responses that are queued for a broker.
 const REPLIES_LIMIT: usize = 16;
 
 pub(super) type Replies = Pin<Box<dyn Stream<Item = Result<pb::BrokerHeartbeatReply, Status>> + Send>>;
@@ -34,7 +34,7 @@ pub(super) async fn open(
             // The driver has closed the stream.
             _ = closed => {}
         }
-        // The driver ends only with the controller.
+        // Sending fails only during shutdown.
         let _ = inputs.send(Input::Session(SessionEvent::StreamBroken { stream })).await;
     }));
     let responses = ReceiverStream::new(responses).map(|response| Ok(reply::heartbeat(response)));

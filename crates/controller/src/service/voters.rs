@@ -25,7 +25,7 @@ enum Change {
     Remove(RemoveRaftVoterRequest),
 }
 
-/// Carries out a change of the voters. `None` if the request is another one.
+/// Handles AddRaftVoter and RemoveRaftVoter. Returns `None` for any other request.
 pub(super) async fn change(
     quorum: &Quorum,
     request: &ForwardRequest,

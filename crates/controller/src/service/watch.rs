@@ -13,7 +13,7 @@ const BATCHES_AT_ONCE: usize = 64;
 /// How long a watcher that is ahead of this controller waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The most updates that wait for the watcher to read them.
+/// The maximum number of updates that are queued for a watcher.
 pub(super) const UPDATES_LIMIT: usize = 4;
 
 /// Sends updates to a watcher, starting with the version that it has. Ends when the watcher does,
@@ -26,7 +26,8 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
         let _ = updates.try_send(Err(status));
         return;
     }
-    let (feed, mut stalled) = (quorum.feed().clone(), quorum.watch_stalls());
+    let feed = quorum.feed().clone();
+    let mut stalled = quorum.watch_stalls();
     drop(quorum);
     let mut version = request.from_version;
     let mut versions = feed.watch_version();
@@ -51,10 +52,11 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
     }
 }
 
-/// Checks that this controller's entries continue the watcher's image. Only a leader that a majority
-/// confirms declares that they never will. Any other controller may be the one that is out of date.
+/// Checks that the watcher's metadata is part of this controller's history. Only a leader that a majority confirms
+/// reports a divergence, because any other controller may itself be out of date.
 async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<(), Status> {
-    let (ancestry, mut versions) = (|| quorum.feed().image().ancestry_of(position), quorum.feed().watch_version());
+    let ancestry = || quorum.feed().image().ancestry_of(position);
+    let mut versions = quorum.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
     // The outcome is checked below.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;

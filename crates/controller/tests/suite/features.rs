@@ -22,7 +22,7 @@ fn without(feature: &str) -> Vec<FeatureRange> {
     features::supported().into_iter().filter(|(name, _, _)| &**name != feature).collect()
 }
 
-/// Controller 1 has this version.
+/// The controllers' feature reports. Controller 1 runs the current release.
 fn controllers(second: Report) -> Controllers {
     Controllers([(BrokerId(1), Some(features::supported())), (BrokerId(2), second)].into())
 }

@@ -1,5 +1,4 @@
-//! Requests that contradict themselves or exceed a limit are refused with their cause, and change
-//! nothing.
+//! Requests that contradict themselves or exceed a limit are rejected with their cause, and change nothing.
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, RegisterBroker, Request};
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};

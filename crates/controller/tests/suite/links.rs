@@ -38,7 +38,7 @@ pub fn request(action: &'static str, topics: &[&'static str]) -> AlterLinkReques
     }
 }
 
-/// Also checks that the records survive the metadata log and a snapshot.
+/// Sends the request, and checks that the records survive the metadata log and a snapshot.
 fn send(world: &mut World, request: AlterLinkRequest) -> AlterLinkResponse {
     let outcome = world.run(&world.forwarded(0, KafkaRequest::AlterLink(request)));
     assert!(!format!("{outcome:?}").contains("hunter2"));

@@ -143,7 +143,7 @@ fn run_operations(ops: &[Op], min_isr: i32) {
         let Some(request) = request(&world, op) else { continue };
         let before = world.image.clone();
         run_checked(&mut world, &request);
-        // A leader that reports a replica in sync may complete a move with that.
+        // An ISR expansion may complete a reassignment.
         if !matches!(op, Op::Isr { .. }) {
             check_elections(&before, &world.image);
         }

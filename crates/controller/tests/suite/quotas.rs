@@ -10,7 +10,7 @@ const ADDRESSES: &[(&str, Option<&str>)] = &[("ip", None)];
 const PRODUCE: &str = "producer_byte_rate";
 const TIME: &str = "request_percentage";
 
-/// The answers, and the number of records.
+/// Alters quotas, and returns the results and the number of records.
 fn alter(world: &mut World, changes: &[QuotaChange<'_>]) -> (String, usize) {
     let outcome = world.run(&world.forwarded(1, KafkaRequest::AlterClientQuotas(alter_quotas(changes))));
     (text::reply(&outcome.reply).join("; "), outcome.records().count())

@@ -1,8 +1,8 @@
-//! Every right that a forwarded request needs, denied one at a time.
+//! Every permission that a forwarded request needs, denied one at a time.
 //!
-//! A row has the denied rights, the request, and what the answer must look like. Several rights
-//! mean that any one of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for
-//! the cluster. Each request is also sent by a caller without any right.
+//! A row has the denied permissions, the request, and the expected response. If a row has several permissions, any one
+//! of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for the cluster. Each request is also
+//! sent by a caller without any permission.
 
 use std::cell::RefCell;
 
@@ -60,8 +60,8 @@ fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Req
     (response, !outcome.entries.is_empty())
 }
 
-/// Checks a row: the request is refused without the rights and yields no records. It is not refused
-/// if the client keeps one of them or if they are denied to another user.
+/// Checks a row: without the permissions, the request is denied and yields no records. The request is allowed if the
+/// client keeps one of the permissions, or if they are denied to another user.
 fn check(world: &mut World, permissions: &[Right], request: &Request, is_rejection: fn(&KafkaResponse) -> bool) {
     let (response, has_records) = decide(world, CLIENT, permissions, request);
     assert!(is_rejection(&response) && !has_records, "without {permissions:?}: {response:?}, records: {has_records}");
@@ -75,12 +75,12 @@ fn check(world: &mut World, permissions: &[Right], request: &Request, is_rejecti
 }
 
 thread_local! {
-    /// The APIs that this thread's tables have walked.
+    /// The APIs that `walk` has tested on this thread.
     static WALKED: RefCell<Vec<ApiKey>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Sends a request without any right, in every version that can hold it. There must be no records,
-/// and the same answer as for a topic that does not exist.
+/// Sends a request without any permission, in every version that can encode it. There must be no records, and the same
+/// response as for a topic that does not exist.
 fn walk<R: raftsman_protocol::Request>(world: &mut World, request: &R) {
     WALKED.with_borrow_mut(|walked| walked.push(R::KEY));
     world.authorizer = Authorizer::standard(AuthorizerSettings::default());
@@ -169,7 +169,7 @@ fn topics() {
         [(Delete, C), (Delete, T), (Describe, T)], DeleteTopics 6 by_id()
             => |r| r.responses[0].error_code == 29 && r.responses[0].name.is_none();
     }
-    // Errors other than refusals must not show a topic either.
+    // Errors other than authorization failures must not reveal a topic either.
     for once in [by_name("orders"), by_id()] {
         walk(
             &mut world,

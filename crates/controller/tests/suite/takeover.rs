@@ -6,7 +6,7 @@ use raftsman_types::BrokerId;
 
 use crate::support::{World, new_topic, registration};
 
-/// Makes all present registrations Kafka's.
+/// An origin that marks all current broker registrations as made by Kafka.
 fn origin(world: &World) -> KafkaOrigin {
     KafkaOrigin { metadata_version: 21, kraft_version: 0, quorum_epoch: 1, first_version: world.image.version + 1 }
 }

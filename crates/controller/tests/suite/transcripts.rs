@@ -208,7 +208,7 @@ fn alter_isr(world: &World, words: &[&str]) -> Request {
             "partition-epoch" => request.partitions[0].partition_epoch.0 += number(value),
             "intact" => request.partitions[0].intact_replica = Some(raftsman_types::BrokerId(number(value))),
             "log-epoch" => request.partitions[0].log_epoch = Some(raftsman_types::LeaderEpoch(number(value))),
-            // Of the leader itself, or of all others.
+            // Shifts the broker epoch of the leader, or of all other ISR members.
             _ => {
                 let leader = request.sender.broker;
                 let members = request.partitions[0].new_isr.iter_mut();
@@ -237,7 +237,7 @@ fn request(world: &World, line: &str) -> Request {
             broker: world.reference(number(words[1])),
             directories: vec![directory(number(words[1]), number(words[2]) as u8)],
         },
-        // `assign 1 2 t-0 failed`: broker 1 keeps it in its directory 2, which has failed.
+        // `assign 1 2 t-0 failed`: broker 1 keeps the replica in its directory 2, which has failed.
         "assign" => {
             let (id, (topic, partition)) = (number(words[1]), topic_partition(words[3]));
             let assignment = DirectoryAssignment {

@@ -21,7 +21,7 @@ use super::streams::streams_group;
 use super::{EventContext, Groups, Reply, State};
 use crate::runtime::{Origin, TransactionalProducer, may_write_tags};
 
-/// The first version in which a member that commits to an unknown group is told so (KIP-848).
+/// The first version of OffsetCommit that returns GROUP_ID_NOT_FOUND for an unknown group (KIP-848).
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
 
 impl Groups {
@@ -81,8 +81,8 @@ impl Groups {
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
-    /// Decides a commit. The sender is checked here for groups with epochs; classic groups have
-    /// checked it before.
+    /// Decides a commit. Validates the member of a consumer or streams group. For a classic group, the caller has
+    /// already done so.
     fn decide_checked_commit(
         &self,
         ctx: &EventContext<'_>,
@@ -90,10 +90,12 @@ impl Groups {
         version: i16,
         is_transactional: bool,
     ) -> Result<Outcome<OffsetCommitResponse>, ErrorCode> {
-        let (member_id, epoch) = (&request.member_id, request.generation_id_or_member_epoch);
+        let member_id = &request.member_id;
+        let epoch = request.generation_id_or_member_epoch;
         let instance_id = request.group_instance_id.as_ref();
         let committer = Committer { member_id, epoch, instance_id, is_transactional, version };
-        let (config, now) = (ctx.config, ctx.now.wall);
+        let config = ctx.config;
+        let now = ctx.now.wall;
         let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>| {
             decide_commit(config, now, request, may_write_tags(&self.image), check)
         };
@@ -108,19 +110,21 @@ impl Groups {
             Ok(if is_pending || stored(topic, partition).is_some() { Keep::Nothing } else { Keep::Start })
         };
         if let Some(group) = consumer_group(ctx.state, &request.group_id) {
-            let (behind, sender) = (group.check_commit(committer)?, group.member(member_id));
+            let behind = group.check_commit(committer)?;
+            let sender = group.member(member_id);
             let deleted = sender.map(|member| self.deleted_topics.held_by(member, &self.image));
             let deleted = deleted.unwrap_or_default();
-            return Ok(decide(&|topic, partition| match sender {
-                Some(member)
-                    if deleted.contains(&(topic.name.clone(), partition))
-                        && !member.holds(&topic.topic_id, partition) =>
+            return Ok(decide(&|topic, partition| {
+                if let Some(member) = sender
+                    && deleted.contains(&(topic.name.clone(), partition))
+                    && !member.holds(&topic.topic_id, partition)
                 {
-                    outdated(topic, partition, member.wrong_epoch())
+                    return outdated(topic, partition, member.wrong_epoch());
                 }
-                _ => behind
-                    .map_or(Ok(()), |member| member.check_commit_of(epoch, &topic.topic_id, partition))
-                    .map(|()| Keep::Offset),
+                if let Some(member) = behind {
+                    member.check_commit_of(epoch, &topic.topic_id, partition)?;
+                }
+                Ok(Keep::Offset)
             }));
         }
         if let Some(group) = streams_group(ctx.state, &request.group_id) {
@@ -133,17 +137,21 @@ impl Groups {
                 inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
                     || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
             };
-            return Ok(decide(&|topic, partition| match behind {
-                _ if is_outdated(topic, partition) => outdated(topic, partition, ErrorCode::StaleMemberEpoch),
-                Some(member) => group.check_commit_of(member, epoch, &topic.name, partition).map(|()| Keep::Offset),
-                None => Ok(Keep::Offset),
+            return Ok(decide(&|topic, partition| {
+                if is_outdated(topic, partition) {
+                    return outdated(topic, partition, ErrorCode::StaleMemberEpoch);
+                }
+                if let Some(member) = behind {
+                    group.check_commit_of(member, epoch, &topic.name, partition)?;
+                }
+                Ok(Keep::Offset)
             }));
         }
         Ok(decide(&|_, _| Ok(Keep::Offset)))
     }
 }
 
-/// The group's offset in a partition, unless it is of an earlier topic of that name.
+/// The group's offset in a partition, unless it belongs to an earlier topic of that name.
 fn stored_offset(state: &State, group_id: &str, topic: &OffsetCommitRequestTopic, partition: i32) -> Option<i64> {
     let value = state.group(group_id)?.offsets.get(&topic.name)?.get(&partition)?;
     (value.topic_id.is_zero() || value.topic_id == topic.topic_id).then_some(value.offset)

@@ -1,4 +1,5 @@
-//! What Kafka's classic consumers put into the opaque bytes of a group: a version, then a subscription or an assignment.
+//! What Kafka's classic consumers put into the opaque bytes of a group: a version, then a subscription or an
+//! assignment.
 
 use std::cmp::min;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +61,7 @@ pub(super) fn subscription_bytes(topics: Vec<Str>) -> Bytes {
     versioned(&value, *ConsumerProtocolSubscription::VERSIONS.end()).unwrap_or_default()
 }
 
-/// Names of topics with partitions, by topic id. Topics that do not exist are left out.
+/// Groups partitions by topic id instead of topic name. Topics that do not exist are left out.
 pub(super) fn by_id<'a>(topics: impl IntoIterator<Item = &'a TopicPartition>, image: &MetadataImage) -> Partitions {
     let mut partitions = Partitions::new();
     for topic in topics {

@@ -15,16 +15,16 @@ use crate::runtime::DeletedTopic;
 
 /// How many deleted topics are remembered.
 const MAX_RECENT: usize = 1_000;
-/// The pause before a refused write is repeated.
+/// The backoff before a rejected write is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them.
-/// The first write is for all groups. If the log refuses it, each group is retried by itself.
+/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them. The first write is
+/// for all groups. If the log rejects it, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     /// The latest deletions, oldest first. The metadata no longer has their names.
     recent: VecDeque<DeletedTopic>,
-    /// The topics that the records of the current turn are about.
+    /// The deleted topics for which the current step writes records.
     writing: Vec<DeletedTopic>,
     /// The topics still to be written for each group that waits for a retry.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,
@@ -53,8 +53,7 @@ impl DeletedTopics {
         self.writing = topics;
     }
 
-    /// Schedules a retry if the records that the log has refused were about deleted topics. Returns
-    /// whether they were.
+    /// Schedules a retry if the records that the log has rejected were about deleted topics. Returns whether they were.
     pub fn retry_later(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> bool {
         if self.writing.is_empty() {
             return false;
@@ -64,7 +63,7 @@ impl DeletedTopics {
         if topics.is_empty() {
             ctx.deadlines.set(ctx.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
         }
-        // A streams group is refused with both subjects.
+        // For a streams group this can run twice: once for its members and once for its offsets.
         if !topics.ends_with(&self.writing) {
             topics.extend_from_slice(&self.writing);
         }
@@ -90,8 +89,8 @@ impl DeletedTopics {
         held
     }
 
-    /// The partitions of deleted topics that a member's outdated tasks read. The mark does not name
-    /// the topic, so all inputs of a task count if none of them is known to be deleted.
+    /// The partitions of deleted topics that a member's outdated tasks read. The `OUTDATED` mark does not name the
+    /// topic, so all inputs of a task are returned if none of them is known to be deleted.
     pub fn outdated_inputs(&self, group: &StreamsGroup, member: &streams::Member) -> BTreeSet<(Str, i32)> {
         let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut partitions = BTreeSet::new();

@@ -14,8 +14,8 @@ const RECORDS_PER_PASS: usize = 1_000;
 /// The pause between two passes, in which other requests are served.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Schedules the next pass: soon and from the group `unfinished`, or after the interval and from
-/// the first group.
+/// Schedules the next expiry pass. An unfinished pass resumes at the group `unfinished` after a short pause. Otherwise
+/// a new pass starts after the check interval.
 pub(super) fn schedule(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
     let after = if unfinished.is_some() { PAUSE } else { ctx.config.offsets_retention_check_interval.max(PAUSE) };
     ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
@@ -47,11 +47,12 @@ impl Groups {
         stored: &StoredGroup,
         pending: &BTreeSet<(&Str, i32)>,
     ) {
-        // Groups with members need the offsets of the topics that these read.
-        let consumers = stored.consumer.as_ref().filter(|group| !group.is_empty());
-        let streams = stored.streams.as_ref().filter(|group| !group.is_empty());
-        let topics = consumers.map(|group| group.subscribed_topics());
-        let topics = topics.or_else(|| streams.map(|group| group.input_topics()));
+        // A group with members keeps the offsets of its subscribed topics.
+        let topics = match (&stored.consumer, &stored.streams) {
+            (Some(group), _) if !group.is_empty() => Some(group.subscribed_topics()),
+            (_, Some(group)) if !group.is_empty() => Some(group.input_topics()),
+            _ => None,
+        };
         let (retention, note) = match &topics {
             Some(topics) => (Retention::Subscribed(topics), Vec::new()),
             None => match empty_since(group_id, stored, ctx.now.wall) {
@@ -72,9 +73,9 @@ impl Groups {
     }
 }
 
-/// Since when a consumer or streams group without members is known to be empty, and the records that
-/// store this time. Kafka's records have no field for it. The last member leaves an epoch without an
-/// assignment, so the first pass that finds the group makes that assignment, and its time counts.
+/// Since when a consumer or streams group without members is known to be empty, and the records that store this time.
+/// Kafka's records have no field for it. The last member leaves an epoch without an assignment, so the first pass that
+/// finds the group writes that assignment, whose timestamp is used.
 fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
     if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {
         let mut draft = consumer::Draft::of(group_id, Some(group));

@@ -66,7 +66,7 @@ pub struct Groups {
     /// Consumer groups in which a departed member's partitions are still unassigned.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, SoftState>,
-    /// Until when share groups wait for the answer to the initialization of their new partitions.
+    /// For each share group, the deadline of the in-flight call that initializes its new partitions.
     share_initializations: HashMap<Str, MonotonicTime>,
 }
 
@@ -74,12 +74,12 @@ type EventContext<'a> = runtime::EventContext<'a, Groups>;
 /// The result of replaying the partition's log.
 type Stored = runtime::Stored<Groups>;
 
-/// What groups wait for.
+/// The timers of the group coordinator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The rebalance's join phase ends.
     Join,
-    /// Members that were told their assignment is ready must have fetched it.
+    /// The deadline for the members of a classic group to send SyncGroup.
     Sync,
     /// A classic member's session ends.
     Session(Str),
@@ -89,7 +89,7 @@ pub enum Timer {
     Member(Str, Wait),
     /// Starts a search for expired offsets, from the group that the timer names.
     Expiry,
-    /// Retries a write about deleted topics that the log has refused.
+    /// Retries a write about deleted topics that the log has rejected.
     DeletedTopics,
 }
 
@@ -197,8 +197,8 @@ impl Machine for Groups {
         }
     }
 
-    /// Memory is ahead of the log only for classic groups, groups that change their protocol, and
-    /// deleted topics.
+    /// Undoes or retries a rejected write. In-memory state is ahead of the log only for classic groups, protocol
+    /// upgrades and downgrades, and deleted topics.
     fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
@@ -298,10 +298,10 @@ impl Groups {
         self.classic.contains_key(group_id) || state.group(group_id).is_some()
     }
 
-    /// Forgets a group that nobody is in and that has no record.
+    /// Drops a classic group that has neither members nor a stored record.
     fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
         let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
-        // A first record may be on its way; without one, the generation is still 0.
+        // The group's first record may be in flight. If none was written, the generation is still 0.
         if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
             self.classic.remove(group_id);
         }

@@ -9,25 +9,24 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-/// The interval while a group of up to 100 members settles.
+/// The heartbeat interval while a group of up to 100 members rebalances.
 const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
-/// The least time between heartbeats of different members of a group that settles. It bounds the
-/// load of large groups.
+/// The minimum heartbeat interval per member during a rebalance, which bounds the load from large groups.
 const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
 /// The interval of a settled group is at most the time since its last assignment divided by this,
 /// because changes often follow each other.
 const CALMING: u32 = 10;
-/// A slow member's least interval is halved when it has been on time for this long.
+/// A slow member's minimum interval is halved after its heartbeats have been on time for this long.
 const RECOVERY: Duration = Duration::from_secs(5);
 
-/// The time between two heartbeats of a member while its group settles.
+/// The time between two heartbeats of a member while its group rebalances.
 pub(super) fn settling_interval(members: usize) -> Duration {
     let members = u32::try_from(members).unwrap_or(u32::MAX);
     SETTLING_INTERVAL.max(BETWEEN_MEMBERS.saturating_mul(members))
 }
 
-/// The time between two heartbeats of a member after its group has settled. It grows by doubling,
-/// because Kafka's clients log each new value.
+/// The heartbeat interval after a rebalance. The interval grows by doubling, because Kafka's clients log each new
+/// value.
 pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Duration {
     let least = settling_interval(members);
     let times = u32::try_from((since_assignment / CALMING).as_millis() / least.as_millis()).unwrap_or(u32::MAX);

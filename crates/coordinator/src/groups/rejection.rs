@@ -10,7 +10,7 @@ use super::share::{rejected_share_description, rejected_share_heartbeat};
 use super::{Reply, Request, streams};
 
 impl Request {
-    /// The answer to a request that failed as a whole.
+    /// The response to a request that failed as a whole.
     pub fn rejection(&self, version: i16, error: ErrorCode) -> Reply {
         let error = self.expected_error(error);
         match self {
@@ -58,7 +58,7 @@ impl Request {
         }
     }
 
-    /// The error as consumers expect it from this API. They only retry after errors they expect, and stop at others.
+    /// Maps an error to one that consumers expect from this API, because they treat unexpected errors as fatal.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
         match (self, error) {
             // The member's session starts only when the group is loaded, so it has nothing to do.

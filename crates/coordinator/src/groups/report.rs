@@ -10,7 +10,7 @@ use super::{Change, EventContext, Groups, Record, Request, ShareChange, State, S
 use crate::runtime::Origin;
 use crate::{Client, Incident, RebalanceCause};
 
-/// A classic group before a request. A group that does not exist counts as empty.
+/// The state of a classic group before a request is handled. A missing group is treated as empty.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct ClassicBefore {
     generation: i32,

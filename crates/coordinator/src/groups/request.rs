@@ -24,7 +24,7 @@ use raftsman_types::{Caller, ErrorCode, Uuid};
 use super::CoordinatorConfig;
 use crate::runtime::TransactionalProducer;
 
-/// What clients ask about one group. Requests that name several groups are split before.
+/// A request to the group coordinator. The broker splits requests that name several groups.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
     /// Joins a group.
@@ -37,13 +37,13 @@ pub enum Request {
     LeaveGroup(LeaveGroupRequest),
     /// Stores offsets. Every topic has its name, and its id if known.
     OffsetCommit(OffsetCommitRequest),
-    /// Stores offsets that count once the producer's transaction is committed. The partition that keeps the group's
-    /// offsets belongs to the transaction. Answered like an OffsetCommit.
+    /// Stores offsets that take effect when the producer's transaction commits. The group's partition of
+    /// `__consumer_offsets` is part of the transaction. The response is that of OffsetCommit.
     TxnOffsetCommit(TransactionalProducer, OffsetCommitRequest),
     /// Reads offsets. Every topic has its name, and its id if known.
     OffsetFetch(OffsetFetchRequestGroup),
-    /// Like `OffsetFetch`, but an offset that an open transaction may change is refused with
-    /// UNSTABLE_OFFSET_COMMIT (KIP-447).
+    /// Like `OffsetFetch`, but an offset that an open transaction may change is rejected with UNSTABLE_OFFSET_COMMIT
+    /// (KIP-447).
     StableOffsetFetch(OffsetFetchRequestGroup),
     /// Deletes single offsets.
     OffsetDelete(OffsetDeleteRequest),
@@ -72,15 +72,15 @@ pub enum Request {
     DeleteGroup(Str),
 }
 
-/// The sender of a heartbeat. Its rights decide which topics a regular expression matches, and
-/// whether the internal topics of a streams group are created.
+/// The sender of a heartbeat. Its permissions decide which topics a regular expression matches, and whether the
+/// internal topics of a streams group are created.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Subscriber {
     pub caller: Caller,
     pub authorizer: Authorizer,
 }
 
-/// The answers, in the order of [`Request`].
+/// The responses, in the order of [`Request`].
 #[derive(Debug, Clone, PartialEq)]
 #[allow(missing_docs, reason = "each answers the request of its name")]
 pub enum Reply {
@@ -114,7 +114,7 @@ pub struct ShareTopicsChange {
 pub type ShareGroupTopics = (bool, i32, Vec<(Uuid, Str, Vec<i32>)>);
 
 impl Request {
-    /// The group it is about; `None` for a list of all.
+    /// The group that the request is about; `None` for ListGroups.
     pub fn group_id(&self) -> Option<&Str> {
         match self {
             Request::JoinGroup(request) => Some(&request.group_id),
@@ -137,7 +137,7 @@ impl Request {
         }
     }
 
-    /// Whether the answer depends on the group's offsets, and not on its members alone.
+    /// Whether the response depends on the group's offsets, and not on its members alone.
     pub(super) fn reads_offsets(&self) -> bool {
         matches!(
             self,
@@ -150,7 +150,7 @@ impl Request {
         )
     }
 
-    /// Checks what does not depend on the group's state, before its coordinator is looked for.
+    /// Validates the request without the group's state, before the coordinator lookup.
     ///
     /// # Errors
     /// INVALID_GROUP_ID for the group with the empty name, except that it may store offsets, as in Kafka;

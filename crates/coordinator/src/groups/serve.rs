@@ -261,8 +261,8 @@ impl Groups {
             }
             group => {
                 ctx.write(decide_delete_group(ctx.stored, group_id));
-                // A group with a record is removed when its tombstone is in the log. One without is
-                // removed at once, together with its unused member ids.
+                // A group with a record is removed when its tombstone is in the log. A group without a record is
+                // removed immediately, together with its unused member ids.
                 if stored.is_none_or(|stored| stored.metadata.is_none())
                     && let Some(group) = group
                 {
@@ -276,14 +276,15 @@ impl Groups {
     }
 }
 
-/// Answers with what `read` finds, after a check of the sender.
+/// Validates the member id and epoch of an OffsetFetch, and responds with the result of `read`.
 fn fetch_offsets(
     ctx: &mut EventContext<'_>,
     origin: &Origin,
     asked: &OffsetFetchRequestGroup,
     read: impl FnOnce(&Stored) -> OffsetFetchResponseGroup,
 ) {
-    let (member_id, epoch) = (asked.member_id.as_ref(), asked.member_epoch);
+    let member_id = asked.member_id.as_ref();
+    let epoch = asked.member_epoch;
     let allowed = match consumer_group(ctx.state, &asked.group_id) {
         Some(group) => group.check_fetch(member_id, epoch),
         None => streams_group(ctx.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
@@ -292,12 +293,12 @@ fn fetch_offsets(
     ctx.reply(origin.request, Reply::OffsetFetch(fetched));
 }
 
-/// Whether members of the group have epochs, and not a generation.
+/// Whether the group is a consumer or streams group, which has member epochs instead of a generation.
 pub(super) fn has_epochs(state: &State, group_id: &str) -> bool {
     consumer_group(state, group_id).is_some() || streams_group(state, group_id).is_some()
 }
 
-/// Whether a group without members exists: something is stored of it, or an open transaction may store something.
+/// Whether the group has stored records, or pending offsets in an open transaction.
 pub(super) fn only_stores_offsets(stored: &Stored, group_id: &Str) -> bool {
     stored.state().group(group_id).is_some() || pending_offsets_of(stored, group_id).next().is_some()
 }

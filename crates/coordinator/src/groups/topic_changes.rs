@@ -4,11 +4,10 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 
-/// The most names that are kept. Beyond that, all groups check their topics again.
+/// The maximum number of changed topics that are tracked. Beyond that, all groups check their topics again.
 const MAX_NAMES: usize = 10_000;
 
-/// The topics that have changed lately, so that a group checks its topics again only if one of them
-/// is among those.
+/// Recently changed topics. A group rechecks its metadata only if it reads one of them.
 #[derive(Debug, Default)]
 pub(super) struct TopicChanges {
     /// Topics that were created or deleted, have grown or have other replicas, oldest first.
@@ -43,7 +42,7 @@ impl TopicChanges {
         is_concerned
     }
 
-    /// Notes that the group has checked its topics against the newest metadata.
+    /// Records that the group has checked its topics against the newest metadata.
     pub fn mark_checked(&mut self, group_id: &Str) {
         self.checked.insert(group_id.clone(), self.names.len());
     }

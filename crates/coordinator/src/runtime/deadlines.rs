@@ -3,9 +3,8 @@ use std::collections::BTreeSet;
 use raftsman_protocol::Str;
 use raftsman_types::MonotonicTime;
 
-/// All deadlines of a shard, in order. Each belongs to a name: that of a group, or a transactional
-/// id. There is at most one entry for each name and timer. The machine remembers its time, so that
-/// it can cancel it.
+/// All deadlines of a shard, in order. Each belongs to a name: that of a group, or a transactional id. There is at most
+/// one entry for each name and timer. The machine must remember a deadline's time to cancel it.
 #[derive(Debug)]
 pub struct Deadlines<T> {
     entries: BTreeSet<(MonotonicTime, Str, T)>,

@@ -2,10 +2,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::{Effect, Machine, Record, RequestId, WriteId};
 
-/// The number of uncommitted subjects for which room stays allocated.
+/// The capacity that the map of uncommitted subjects keeps when it shrinks.
 const SUBJECTS_KEPT: usize = 256;
 
-/// An answer or a call that must not leave the shard yet.
+/// A response or a call that must not leave the shard yet.
 #[derive(Debug)]
 pub(super) enum Outgoing<M: Machine> {
     Reply(RequestId, M::Reply),
@@ -13,7 +13,7 @@ pub(super) enum Outgoing<M: Machine> {
 }
 
 impl<M: Machine> Outgoing<M> {
-    /// The request that it answers, if any.
+    /// The request that this message responds to; `None` for a call.
     pub fn request(&self) -> Option<RequestId> {
         match self {
             Outgoing::Reply(request, _) => Some(*request),
@@ -31,7 +31,7 @@ impl<M: Machine> From<Outgoing<M>> for Effect<M> {
     }
 }
 
-/// Answers and calls that wait until the records they depend on are committed.
+/// Responses and calls that wait until the records they depend on are committed.
 #[derive(Debug)]
 pub(super) struct DeferredResponses<M: Machine> {
     last: WriteId,
@@ -63,7 +63,7 @@ impl<M: Machine> DeferredResponses<M> {
         self.last
     }
 
-    /// Notes that this write changes the record's subject.
+    /// Records that this write changes the record's subject.
     pub fn touch(&mut self, record: &M::Record, write: WriteId) {
         self.uncommitted.insert(record.subject(), write);
     }
@@ -76,7 +76,7 @@ impl<M: Machine> DeferredResponses<M> {
         self.last
     }
 
-    /// Sends messages: at once, or when the write that each depends on is committed.
+    /// Sends messages: immediately, or when the write that each depends on is committed.
     pub fn park(&mut self, outgoing: Vec<(Outgoing<M>, WriteId)>, effects: &mut Vec<Effect<M>>) {
         for (message, after) in outgoing {
             if after <= self.committed {
@@ -94,14 +94,14 @@ impl<M: Machine> DeferredResponses<M> {
         }
         self.committed = write;
         self.uncommitted.retain(|_, last| *last > write);
-        // Otherwise each later commit would scan the room that the largest write needed.
+        // Without shrinking, every later commit would scan the capacity that the largest write needed.
         self.uncommitted.shrink_to(SUBJECTS_KEPT);
         let waiting = self.parked.split_off(&WriteId(write.0 + 1));
         let released = std::mem::replace(&mut self.parked, waiting).into_values().flatten();
         effects.extend(released.map(Effect::from));
     }
 
-    /// Removes all waiting answers and returns their requests.
+    /// Removes all waiting responses and returns their requests.
     pub fn drain(&mut self) -> impl Iterator<Item = RequestId> {
         std::mem::take(&mut self.parked).into_values().flatten().filter_map(|outgoing| outgoing.request())
     }

@@ -2,7 +2,7 @@ use super::deferred_responses::{DeferredResponses, Outgoing};
 use super::{Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
 use crate::Incident;
 
-/// The decisions of a machine about one event, while it makes them.
+/// The inputs of one step of a machine, and the records, responses and calls that the step produces.
 #[derive(Debug)]
 pub struct EventContext<'a, M: Machine> {
     /// The time of the event.
@@ -11,7 +11,7 @@ pub struct EventContext<'a, M: Machine> {
     pub config: &'a M::Config,
     /// The state that results from the records in the log.
     pub state: &'a M::State,
-    /// That state together with the records of open transactions.
+    /// `state` together with the records of open transactions.
     pub stored: &'a Stored<M>,
     /// The machine's timers.
     pub deadlines: &'a mut Deadlines<M::Timer>,
@@ -53,38 +53,36 @@ impl<'a, M: Machine> EventContext<'a, M> {
         }
     }
 
-    /// Names the subjects that the following answers and calls depend on. They wait until the last
-    /// write to any of these is committed.
+    /// Names the subjects that the following responses and calls depend on. They wait until the last write to any of
+    /// these is committed.
     pub fn judge_by<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
         self.judged_by = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
     }
 
-    /// The following answers and calls depend on everything in the partition.
+    /// The following responses and calls depend on everything in the partition.
     pub fn judge_by_all(&mut self) {
         self.judged_by = self.deferred.last_write();
     }
 
-    /// Answers a request when the records of this step, and all that the answer depends on, are
-    /// committed.
+    /// Responds to a request when the records of this step, and all that the response depends on, are committed.
     pub fn reply(&mut self, request: RequestId, reply: M::Reply) {
         self.outgoing.push((Outgoing::Reply(request, reply), self.judged_by));
     }
 
-    /// Sends a request to another broker, under the same condition. The machine remembers that it
-    /// waits for the answer. Therefore, if the log refuses this step's records, it is told with
-    /// [`Machine::rejected`].
+    /// Sends a request to another broker once the records that it depends on are committed. The machine expects a
+    /// result, so [`Machine::rejected`] is called if the log rejects this step's records.
     pub fn call(&mut self, call: M::Call) {
         self.call_if_written(call);
         self.is_ahead = true;
     }
 
-    /// Like `call`, but the machine does not rely on an answer: if the log refuses this step's
-    /// records, the request is not sent, and a timer notices that.
+    /// Like `call`, but the machine does not rely on a response: if the log rejects this step's records, the request is
+    /// not sent, and a timer notices that.
     pub fn call_if_written(&mut self, call: M::Call) {
         self.outgoing.push((Outgoing::Call(call), self.judged_by));
     }
 
-    /// Tells the operator about an incident, unless the log refuses this step's records.
+    /// Tells the operator about an incident, unless the log rejects this step's records.
     pub fn report(&mut self, incident: Incident) {
         self.incidents.push(incident);
     }
@@ -94,12 +92,12 @@ impl<'a, M: Machine> EventContext<'a, M> {
         &self.records
     }
 
-    /// Writes records. Memory changes when they are in the log.
+    /// Writes records. The state changes only after they are appended to the log.
     pub fn write(&mut self, records: Vec<M::Record>) {
         self.records.extend(records);
     }
 
-    /// Writes a record that memory already contains. If the log refuses it, the machine is told
+    /// Writes a record whose change the machine has already made in memory. If the log rejects it, the machine is told
     /// with [`Machine::rejected`].
     pub fn write_remembered(&mut self, record: M::Record) {
         self.records.push(record);

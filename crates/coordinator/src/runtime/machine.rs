@@ -26,11 +26,10 @@ pub trait Machine: Debug + Sized + Send + 'static {
     type State: Debug + Default + PartialEq + Send + 'static;
     /// Requests of clients.
     type Request: Debug;
-    /// Answers to them.
+    /// Responses to clients.
     type Reply: Debug + Send;
-    /// A request to another broker. The driver answers each with one [`Input::CallResult`], also if it
-    /// failed. Calls of a dropped shard are lost: after loading, the machine makes them again from
-    /// its state.
+    /// A request to another broker. The driver completes each call with one [`Input::CallResult`], also if it failed.
+    /// Calls of a dropped shard are lost: after loading, the machine makes them again from its state.
     type Call: Debug + Send;
     /// The result of a call. It contains enough to tell which call it belongs to.
     type CallResult: Debug + Send;
@@ -54,14 +53,12 @@ pub trait Machine: Debug + Sized + Send + 'static {
         false
     }
 
-    /// A record was applied to the state. Anything remembered because of an earlier record can be
-    /// forgotten.
+    /// Called after a record is applied to the state, so that the machine can drop obsolete in-memory state.
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);
 
-    /// The log has refused records about this subject that memory already relied on
-    /// ([`EventContext::write_remembered`], [`EventContext::call`]). Brings the memory of this subject, and of no
-    /// other, back to the state, and returns the waiting requests that it has dropped. It may only
-    /// set timers.
+    /// Called when the log rejects records about `subject` that in-memory state already relied on
+    /// ([`EventContext::write_remembered`], [`EventContext::call`]). Restores only that subject from the stored state,
+    /// and returns the waiting requests that were dropped. May set timers, but must not write or send anything.
     fn rejected(
         &mut self,
         _ctx: &mut EventContext<'_, Self>,
@@ -84,7 +81,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Updates the metrics for records that were appended.
     fn count(_records: &[Self::Record], _metrics: &CoordinatorMetrics) {}
 
-    /// Forgets everything in memory. Returns the requests that have no answer yet.
+    /// Forgets everything in memory. Returns the requests that have no response yet.
     fn abandon(&mut self) -> Vec<RequestId>;
 }
 
@@ -92,7 +89,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
 pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// The key for compaction.
     type Key: Debug + Eq + Hash + Send;
-    /// What a record is about, and an answer can depend on: for example one group's members.
+    /// What a record is about, and a response can depend on: for example one group's members.
     type Subject: Debug + Eq + Hash + Send;
 
     fn key(&self) -> Self::Key;
@@ -102,7 +99,7 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// Encodes key and value as in a record batch.
     ///
     /// # Errors
-    /// A text is longer than the format allows.
+    /// A string is longer than the format allows.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
     /// Reads a record. Returns `None` for kinds that Kafka has retired and that nothing depends on.
@@ -144,11 +141,11 @@ pub enum RecordError {
 /// An input of a machine.
 #[derive(Debug)]
 pub enum Input<'a, M: Machine> {
-    /// A client's request. The machine answers it with exactly one [`EventContext::reply`], now or later.
+    /// A client's request. The machine responds with exactly one [`EventContext::reply`], now or later.
     Request(&'a Origin, &'a M::Request),
     /// The timer of this name is due.
     Timer(Str, M::Timer),
-    /// Another broker has answered a call, or could not be asked.
+    /// The response to a call, or the failure to reach the other broker.
     CallResult(M::CallResult),
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
@@ -157,7 +154,7 @@ pub enum Input<'a, M: Machine> {
     TopicsChanged(&'a Arc<MetadataImage>),
 }
 
-/// Identifies a request until it is answered. The driver assigns the numbers.
+/// Identifies a request until its response is sent. The driver assigns the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
@@ -176,6 +173,6 @@ pub struct Origin {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedTopic {
     pub name: Str,
-    /// Its id. A later topic may have the same name.
+    /// The deleted topic's id. A later topic may have the same name.
     pub id: Uuid,
 }

@@ -30,17 +30,16 @@ pub struct Now {
 /// An input of a shard.
 #[derive(Debug)]
 pub enum Event<'a, M: Machine> {
-    /// A client's request. It is answered by exactly one [`Effect::Reply`] or [`Effect::Reject`],
-    /// now or later.
+    /// A client's request, which results in exactly one [`Effect::Reply`] or [`Effect::Reject`], now or later.
     Request(&'a Origin, &'a M::Request),
-    /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a write
-    /// that is refused is about one name only.
+    /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a rejected write affects only
+    /// one group or transactional id.
     Tick,
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
     /// Topics were created, deleted or have grown, or groups or brokers have other settings.
     TopicsChanged(&'a Arc<MetadataImage>),
-    /// The answer to an [`Effect::Call`] of this shard.
+    /// The response to an [`Effect::Call`] of this shard.
     CallResult(M::CallResult),
     /// The log has a marker that ends a producer's transaction, after all earlier records. It
     /// counts as a write, and [`Shard::last_write`] gives its number.
@@ -52,7 +51,7 @@ pub enum Event<'a, M: Machine> {
     NotAppended(ErrorCode),
     /// All records up to this write are committed.
     Committed(WriteId),
-    /// The shard is being dropped. All waiting requests are refused with this error.
+    /// The shard is being dropped. All waiting requests are rejected with this error.
     Abandoned(ErrorCode),
 }
 
@@ -62,7 +61,7 @@ pub enum Effect<M: Machine> {
     /// Append these records together. The next event must be [`Event::Appended`] or
     /// [`Event::NotAppended`], or [`Event::Abandoned`] if the result is unknown.
     Append {
-        /// The number under which [`Event::Committed`] reports it.
+        /// The number under which [`Event::Committed`] reports the write.
         write: WriteId,
         /// The producer whose transaction the records belong to, if any.
         transaction: Option<TransactionalProducer>,
@@ -70,9 +69,9 @@ pub enum Effect<M: Machine> {
     },
     /// Send a request to another broker.
     Call(M::Call),
-    /// Answer a request.
+    /// Respond to a request.
     Reply { request: RequestId, reply: M::Reply },
-    /// Refuse a request with an error of the coordinator.
+    /// Reject a request with an error of the coordinator.
     Reject { request: RequestId, error: ErrorCode },
     /// Log an incident.
     Report(Incident),
@@ -105,7 +104,8 @@ struct InFlight<M: Machine> {
 impl<M: Machine> Shard<M> {
     /// Creates a shard from records that are all committed.
     pub fn load(config: Arc<M::Config>, stored: Stored<M>, now: Now) -> Shard<M> {
-        let (deferred, mut deadlines) = (DeferredResponses::default(), Deadlines::default());
+        let deferred = DeferredResponses::default();
+        let mut deadlines = Deadlines::default();
         let mut ctx = EventContext::new(now, &*config, &stored, &deferred, &mut deadlines, usize::MAX);
         let machine = M::load(&mut ctx);
         debug_assert!(ctx.records.is_empty() && ctx.outgoing.is_empty(), "loading only sets timers");
@@ -161,8 +161,7 @@ impl<M: Machine> Shard<M> {
         });
     }
 
-    /// Runs one step and carries out its decisions: first the records, and when they are committed,
-    /// the rest.
+    /// Runs one step of the machine and appends its records. Responses and calls wait until the records are committed.
     fn run(&mut self, now: Now, effects: &mut Vec<Effect<M>>, decide: impl FnOnce(&mut M, &mut EventContext<'_, M>)) {
         assert!(self.in_flight.is_none(), "the outcome of the last append has to be the next event");
         let mut ctx = EventContext::new(

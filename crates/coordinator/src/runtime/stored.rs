@@ -15,9 +15,9 @@ pub struct TransactionalProducer {
 /// How a transaction ended, according to its marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransactionEnd {
-    /// Its records are valid.
+    /// The transaction's records are valid.
     Committed,
-    /// Its records are ignored.
+    /// The transaction's records are ignored.
     Aborted,
 }
 

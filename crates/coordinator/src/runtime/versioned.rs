@@ -8,8 +8,8 @@ use super::RecordError;
 /// tagged fields (KIP-915).
 const TAGS_READABLE_FROM: i16 = 9;
 
-/// Whether values may have tagged fields: the Kafka that the cluster came from has to read them
-/// when the cluster is given back.
+/// Whether values may have tagged fields. After a takeover, the original Kafka version must be able to read the values
+/// in case of a rollback.
 pub(crate) fn may_write_tags(image: &MetadataImage) -> bool {
     image.origin.is_none_or(|kafka| kafka.metadata_version >= TAGS_READABLE_FROM)
 }

@@ -2,7 +2,7 @@ use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Limits, SharePartition, Status, given_up, released};
 
-/// A member's verdict on a record.
+/// The acknowledgement type of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acknowledgement {
     /// There is no record at this offset.
@@ -17,7 +17,7 @@ pub enum Acknowledgement {
     Renew,
 }
 
-/// Records next to each other, with one acknowledgement for all of them or one for each.
+/// Consecutive records, with one acknowledgement for all of them or one for each.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcknowledgedBatch {
     pub first: Offset,
@@ -26,7 +26,7 @@ pub struct AcknowledgedBatch {
 }
 
 impl Acknowledgement {
-    /// Reads Kafka's number.
+    /// Decodes Kafka's code for an acknowledgement type.
     pub fn from_number(number: i8) -> Option<Acknowledgement> {
         Some(match number {
             0 => Acknowledgement::Gap,
@@ -59,8 +59,8 @@ impl SharePartition {
     /// Applies a member's acknowledgements: all of them, or none.
     ///
     /// # Errors
-    /// INVALID_RECORD_STATE if the member does not have one of the records, perhaps not any more.
-    /// INVALID_REQUEST, also if the batches are not in order or overlap.
+    /// INVALID_RECORD_STATE if the member does not hold the lock on one of the records. INVALID_REQUEST if a batch is
+    /// malformed, or the batches are out of order or overlap.
     pub fn acknowledge(
         &mut self,
         now: MonotonicTime,
@@ -71,12 +71,13 @@ impl SharePartition {
         let mut previous = -1;
         for batch in batches {
             batch.check()?;
-            // If batches overlapped, only the first acknowledgement of a record would count.
-            if std::mem::replace(&mut previous, batch.last) >= batch.first {
+            // If batches overlapped, only the first acknowledgement of a record would apply.
+            if previous >= batch.first {
                 return Err(ErrorCode::InvalidRequest);
             }
-            // Records that were deleted from the log are ignored. Others before the start are
-            // finished.
+            previous = batch.last;
+            // Acknowledgements of records that were deleted from the log are ignored. Other records before the start
+            // offset are finished, so no member holds them.
             let first = batch.first.max(self.log_start);
             let is_held = first >= self.start
                 && batch.last < self.end

@@ -4,7 +4,7 @@ use raftsman_types::{MonotonicTime, Offset};
 use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
-/// A read passes over at most this many more unavailable offsets than it has available ones.
+/// The maximum by which the unavailable offsets in one read may outnumber the available offsets.
 const MAX_PASSED_OVER: i64 = 16;
 
 /// A batch that was read from the log.
@@ -28,7 +28,7 @@ pub struct AcquireRequest<'a> {
     pub batch_size: i64,
 }
 
-/// Records that a member has now.
+/// A range of records that a member has acquired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Acquired {
     pub first: Offset,
@@ -40,7 +40,7 @@ pub struct Acquired {
 struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
-    /// How many more it may acquire, once one of them has been delivered suspiciously often.
+    /// How many more records the member may acquire. Set once the fetch includes a possible poison record.
     left: Option<i64>,
 }
 
@@ -50,7 +50,9 @@ impl SharePartition {
     /// the next fetch, because the gap would have to be read as well.
     pub fn offsets_to_read(&self, limits: &Limits, records_max: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
-        let (mut left, mut available, mut end) = (records_max, 0, from);
+        let mut left = records_max;
+        let mut available = 0;
+        let mut end = from;
         let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_PASSED_OVER;
         for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
             if !is_near(first, available) {
@@ -58,7 +60,9 @@ impl SharePartition {
             }
             left = left.min(suspects(limits.deliveries, span.deliveries, span.together).unwrap_or(left));
             let count = left.min(span.last - first + 1);
-            (left, available, end) = (left - count, available + count, first + count);
+            left -= count;
+            available += count;
+            end = first + count;
             if left == 0 {
                 break;
             }
@@ -67,8 +71,8 @@ impl SharePartition {
         if new > 0 && is_near(self.end, available) { self.end + new - from } else { end - from }
     }
 
-    /// Gives a member the available records among those that were read from `from` on. Offsets between the batches have no record
-    /// any more, and are finished.
+    /// Acquires for a member the available records in the batches read from offset `from`. Offsets between the batches
+    /// no longer have records, and are archived.
     pub fn acquire(
         &mut self,
         now: MonotonicTime,
@@ -133,7 +137,8 @@ impl SharePartition {
             }
             let deliveries = before.saturating_add(1);
             self.spans.change(first..=last, |span| {
-                (span.status, span.deliveries) = (status.clone(), deliveries);
+                span.status = status.clone();
+                span.deliveries = deliveries;
             });
             taken.add(Acquired { first, last, deliveries }, wish.batch_size);
             taken.left = taken.left.map(|left| left - (last - first + 1));
@@ -160,7 +165,7 @@ impl SharePartition {
         }
     }
 
-    /// Finishes offsets that have no record for members.
+    /// Archives offsets that have no record, or whose records members may not see.
     fn finish_unseen(&mut self, first: Offset, last: Offset) {
         let first = first.max(self.start);
         if first > last {
@@ -169,21 +174,22 @@ impl SharePartition {
         let mut has_changed = false;
         self.spans.change(first..=last.min(self.end - 1), |span| {
             if span.status == Status::Available {
-                (span.status, has_changed) = (Status::Archived, true);
+                span.status = Status::Archived;
+                has_changed = true;
             }
         });
         if last >= self.end && first <= self.end {
             let together = last - self.end + 1;
             self.spans.push(self.end, Span { last, status: Status::Archived, deliveries: 0, together });
-            (self.end, has_changed) = (last + 1, true);
+            self.end = last + 1;
+            has_changed = true;
         }
         self.changes += u64::from(has_changed);
     }
 }
 
-/// Limits how many records a member gets at once after repeated deliveries. One of them may make
-/// members fail, and is isolated by delivering fewer and fewer together; the last delivery is of a
-/// single record. `None` if there have not been that many deliveries yet.
+/// The maximum number of records in a delivery after repeated redeliveries. Ever smaller deliveries isolate a poison
+/// record, and the last delivery has a single record. `None` while the delivery count is low.
 fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {

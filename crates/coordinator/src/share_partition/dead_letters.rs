@@ -2,18 +2,18 @@ use raftsman_types::Offset;
 
 use super::{Limits, SharePartition, Status};
 
-/// Records next to each other that were given up, and have to be written to the group's dead-letter topic (KIP-1191).
+/// Consecutive records that will not be redelivered, and must be written to the group's dead-letter topic (KIP-1191).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DeadLetters {
     pub first: Offset,
     pub last: Offset,
     pub deliveries: i16,
-    /// Whether a member has rejected them. Otherwise they were delivered too often.
+    /// Whether a member rejected the records. Otherwise they reached the delivery count limit.
     pub is_rejected: bool,
 }
 
 impl SharePartition {
-    /// The first records that have to be written.
+    /// The first range of records that must be written to the dead-letter topic.
     pub fn dead_letters(&self) -> Option<DeadLetters> {
         self.spans.iter().find_map(|(first, span)| match span.status {
             Status::Archiving { is_rejected } => {
@@ -23,12 +23,13 @@ impl SharePartition {
         })
     }
 
-    /// Notes that dead letters up to this offset were written.
+    /// Archives the records up to `last`, after they were written to the dead-letter topic.
     pub fn archive(&mut self, letters: &DeadLetters, last: Offset) {
         let mut has_changed = false;
         self.spans.change(letters.first.max(self.start)..=last, |span| {
             if matches!(span.status, Status::Archiving { .. }) {
-                (span.status, has_changed) = (Status::Archived, true);
+                span.status = Status::Archived;
+                has_changed = true;
             }
         });
         self.advance();

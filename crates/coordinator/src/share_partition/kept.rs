@@ -53,9 +53,14 @@ impl KeptPartition {
         &mut self.machine
     }
 
-    /// Whether writing has to begin now, with [`next_write`](Self::next_write).
+    /// Returns whether there are unstored changes and no write is in flight. If so, the caller must start writing with
+    /// [`next_write`](Self::next_write).
     pub fn begin_writing(&mut self) -> bool {
-        self.machine.changes() != self.stored && !std::mem::replace(&mut self.is_writing, true)
+        if self.is_writing || self.machine.changes() == self.stored {
+            return false;
+        }
+        self.is_writing = true;
+        true
     }
 
     pub fn is_writing(&self) -> bool {
@@ -77,7 +82,7 @@ impl KeptPartition {
         self.is_writing.then_some((changes, change))
     }
 
-    /// Notes that the share coordinator has stored everything up to this change.
+    /// Records that the share coordinator has stored everything up to this change.
     pub fn written(&mut self, changes: u64) {
         self.stored = changes;
     }

@@ -1,5 +1,4 @@
-//! What a share group has done with the records of one partition (KIP-932). The partition's leader
-//! keeps it.
+//! The delivery state of one partition's records for a share group (KIP-932), kept by the partition leader.
 //!
 //! From [`start`](SharePartition::start) on, each record is available, acquired by a member, or
 //! finished. Records that are in the same state form a *span*. Members acquire available records
@@ -37,13 +36,13 @@ use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatc
 /// The limits for all members of the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// How long a member holds a record, unless it renews it.
+    /// The duration of an acquisition lock, unless the member renews it.
     pub lock: Duration,
-    /// How often a record is delivered before it is given up.
+    /// The maximum number of delivery attempts for a record.
     pub deliveries: i16,
     /// The maximum number of records from the first unfinished one to the last acquired one.
     pub records: i64,
-    /// Whether records that are given up are written to a dead-letter topic before they are finished.
+    /// Whether rejected and undeliverable records are written to a dead-letter topic before they are archived.
     pub keeps_dead_letters: bool,
 }
 
@@ -70,7 +69,7 @@ enum Status {
         until: MonotonicTime,
     },
     Acknowledged,
-    /// Given up, but not written to the dead-letter topic yet.
+    /// The record will not be redelivered, but is not in the dead-letter topic yet.
     Archiving {
         is_rejected: bool,
     },
@@ -81,7 +80,7 @@ impl SharePartition {
     /// Loads what was stored. Offsets without a batch were never delivered.
     ///
     /// # Errors
-    /// UNKNOWN_SERVER_ERROR if the batches overlap or have a state that nothing stores.
+    /// UNKNOWN_SERVER_ERROR if the batches overlap or have an invalid state.
     pub fn load(start: Offset, batches: &[StateBatch], limits: &Limits) -> Result<SharePartition, ErrorCode> {
         let mut loaded = SharePartition { spans: Spans::default(), start, end: start, log_start: 0, changes: 0 };
         for batch in batches.iter().filter(|batch| batch.last >= start) {
@@ -124,13 +123,13 @@ impl SharePartition {
         self.changes
     }
 
-    /// Finished records from `start` on.
+    /// The number of acknowledged or archived records from `start` on.
     pub fn finished_count(&self) -> i32 {
         let finished = self.spans.iter().filter(|(_, span)| span.status.is_finished());
         i32::try_from(finished.map(|(first, span)| span.last - first + 1).sum::<i64>()).unwrap_or(i32::MAX)
     }
 
-    /// Everything that has to be stored. A delivery under way does not count yet.
+    /// The state batches to persist. Acquired records are stored as available, without counting the current delivery.
     pub fn batches(&self) -> Vec<StateBatch> {
         let stored = |(first, span): (Offset, &Span)| {
             let (state, deliveries) = match span.status {
@@ -146,7 +145,7 @@ impl SharePartition {
         self.spans.iter().filter_map(stored).collect()
     }
 
-    /// Where the next records to acquire are; `None` while too many are held.
+    /// The next offset to acquire; `None` while the limit of in-flight records is reached.
     pub fn next_offset(&self, limits: &Limits) -> Option<Offset> {
         let available = self.spans.iter().find(|(_, span)| span.status == Status::Available).map(|(first, _)| first);
         available.or_else(|| (self.end - self.start < limits.records).then_some(self.end))
@@ -161,7 +160,7 @@ impl SharePartition {
         self.spans.iter().filter_map(|(_, span)| until(span)).min()
     }
 
-    /// Takes records from members that have held them for too long.
+    /// Releases the records whose acquisition locks have expired.
     pub fn expire(&mut self, now: MonotonicTime, limits: &Limits) {
         if self.next_deadline().is_none_or(|first| first > now) {
             return;
@@ -180,7 +179,8 @@ impl SharePartition {
         let mut has_changed = false;
         self.spans.change_all(|span| {
             if span.status.is_held_by(member) {
-                (span.status, has_changed) = (released(span.deliveries, limits), true);
+                span.status = released(span.deliveries, limits);
+                has_changed = true;
             }
         });
         self.advance();
@@ -201,14 +201,15 @@ impl SharePartition {
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
             self.spans.remove_before(log_start);
-            (self.start, self.log_start) = (log_start, log_start);
+            self.start = log_start;
+            self.log_start = log_start;
             self.end = self.end.max(log_start);
             self.advance();
             self.changes += 1;
         }
     }
 
-    /// Moves the start over finished records.
+    /// Advances the start offset past acknowledged and archived records.
     fn advance(&mut self) {
         while let Some((_, last)) = self.spans.first().filter(|(span, _)| span.status.is_finished()) {
             self.spans.remove_before(last + 1);

@@ -5,7 +5,7 @@ use raftsman_types::Offset;
 
 use super::Status;
 
-/// Records next to each other that are in the same state.
+/// Consecutive records that are in the same state.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Span {
     pub last: Offset,
@@ -15,7 +15,7 @@ pub(super) struct Span {
     pub together: i64,
 }
 
-/// Spans by their first offsets, without gaps. Neighbours differ.
+/// Spans by their first offsets, without gaps. Adjacent spans with equal state are merged.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Spans(BTreeMap<Offset, Span>);
 
@@ -50,7 +50,7 @@ impl Spans {
         spans.map(move |(first, span)| ((*first).max(from), span.last.min(to), span))
     }
 
-    /// Changes the spans within a range. Those at its ends are split.
+    /// Changes the spans within a range. Spans that cross the range's bounds are split.
     pub fn change(&mut self, range: RangeInclusive<Offset>, mut change: impl FnMut(&mut Span)) {
         let (from, to) = range.into_inner();
         if from > to {

@@ -152,7 +152,7 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
         sizes.push(acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum::<i64>());
         partition.release("a", &limits);
     }
-    // The fourth delivery is for half of them, and the last one for each alone.
+    // The fourth delivery has half of the records, and the last delivery has one record at a time.
     assert_eq!(sizes, [8, 8, 8, 4, 1, 1, 1, 1, 4, 1, 1, 1, 1]);
     assert_eq!(partition.start(), 18);
 }
@@ -172,7 +172,7 @@ fn what_is_given_up_is_finished_when_it_was_written_elsewhere() {
         (10, Some(20)),
         "nobody gets them, and they are not lost"
     );
-    // The next leader goes on.
+    // The next leader resumes from the stored state.
     let mut partition = SharePartition::load(partition.start(), &partition.batches(), &limits).unwrap();
     let rejected = partition.dead_letters().unwrap();
     assert_eq!(rejected, DeadLetters { first: 10, last: 12, deliveries: 1, is_rejected: true });
@@ -198,7 +198,7 @@ enum Step {
     },
     Wait(u64),
     Leave(u8),
-    /// The next leader goes on with what was stored.
+    /// The next leader resumes from the stored state.
     Reload,
 }
 
@@ -215,7 +215,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 proptest! {
-    /// No record is held by two members at once, none is lost, and none comes back that was finished.
+    /// No record is held by two members at the same time, lost, or redelivered after it was finished.
     #[test]
     fn each_record_has_one_holder_and_one_end(steps in steps(), keeps_dead_letters in any::<bool>()) {
         const END: Offset = 60;

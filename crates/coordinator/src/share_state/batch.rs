@@ -1,6 +1,6 @@
 use raftsman_types::Offset;
 
-/// The numbers of states in requests and records.
+/// Kafka's codes for delivery states, in requests and records.
 pub(crate) const AVAILABLE: i8 = 0;
 pub(crate) const ACKNOWLEDGED: i8 = 2;
 pub(crate) const ARCHIVING: i8 = 3;

@@ -5,7 +5,7 @@ use raftsman_types::{ErrorCode, WallTime};
 use super::merge::{finished_count, merge};
 use super::{Action, Change, Record, Reply, Request, State, Stored, Value};
 
-/// Decides what a request changes, and its answer.
+/// Decides what a request changes, and its response.
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
     let stored = state.get(&request.key);
     let next = match &request.action {
@@ -26,7 +26,10 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
         Ok(next) => next,
         Err(error) => return (Vec::new(), Err(error)),
     };
-    if let Some(stored) = stored.filter(|stored| ***stored == next && request.action != Action::Rewrite) {
+    if let Some(stored) = stored
+        && **stored == next
+        && request.action != Action::Rewrite
+    {
         return (Vec::new(), Ok(Some(Arc::clone(stored))));
     }
     next.snapshot_epoch = stored.map_or(0, |stored| stored.snapshot_epoch.wrapping_add(1));
@@ -53,7 +56,7 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
 }
 
 fn written(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
-    // It was deleted since the leader has read it.
+    // A missing state was deleted after the leader read it.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if before.leader_epoch > change.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);

@@ -3,14 +3,14 @@ use raftsman_types::Offset;
 use super::record::Update;
 use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, NOT_BEGUN, StateBatch, Stored};
 
-/// Adds what a leader has written to what was known, from the start on. A record keeps the furthest state that it had: the network
-/// may deliver a write after a newer one. The result is in order, and neighbours that are alike are one batch.
+/// Merges a leader's batches into the stored batches, from offset `start`. Each record keeps its most advanced state,
+/// because the network may reorder writes. The result is sorted, and adjacent batches with equal state are combined.
 pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset) -> Vec<StateBatch> {
     merge_by(known, written, start, progress)
 }
 
-/// Applies one of Kafka's updates as Kafka does: -1 keeps a value, and of two states of a record
-/// the one with more deliveries counts, then the higher number.
+/// Applies a ShareUpdate record as Kafka does: -1 leaves a field unchanged. Of two states of a record, the higher
+/// delivery count takes precedence, and then the higher state code.
 pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
     let start = if update.start < 0 { before.start } else { update.start };
     let batches = merge_by(&before.batches, &update.batches, start.max(0), |batch| (batch.deliveries, batch.state));
@@ -58,7 +58,7 @@ fn at(batches: &[StateBatch], offset: Offset) -> Option<&StateBatch> {
     batches.get(next).filter(|batch| batch.first <= offset)
 }
 
-/// An ordering key that only grows while a group reads a record.
+/// Ranks a batch by delivery progress. A record's rank never decreases.
 fn progress(batch: &StateBatch) -> (i8, i16) {
     match batch.state {
         ACKNOWLEDGED | ARCHIVED => (2, 0),

@@ -46,7 +46,7 @@ pub struct Key {
     pub group: Str,
 }
 
-/// What is stored of a partition.
+/// The stored state of a partition.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
     /// Counts the writes of this state.
@@ -55,7 +55,7 @@ pub struct Stored {
     pub leader_epoch: i32,
     /// The first record that is not finished, or [`NOT_BEGUN`].
     pub start: Offset,
-    /// Finished records from `start` on; -1 if not known.
+    /// The number of acknowledged or archived records from `start` on; -1 if unknown.
     pub finished_count: i32,
     pub created_ms: i64,
     pub written_ms: i64,
@@ -78,7 +78,7 @@ impl Default for Stored {
     }
 }
 
-/// The states of one partition of the topic.
+/// The share states in one partition of `__share_group_state`.
 pub type State = BTreeMap<Key, Arc<Stored>>;
 
 /// A request about one partition of one group.
@@ -90,9 +90,9 @@ pub struct Request {
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Action {
-    /// Begins a new state, from an offset on.
+    /// Resets the state to the given start offset.
     Initialize { state_epoch: i32, start: Offset },
-    /// Reads everything, for a new leader. Earlier leaders cannot write any more.
+    /// Reads the whole state for a new leader, and fences earlier leaders.
     Read { leader_epoch: i32 },
     /// Stores what a leader has changed.
     Write(Change),
@@ -112,9 +112,10 @@ pub struct Change {
     pub leader_epoch: i32,
     /// The new start offset, or -1 to keep the old one.
     pub start: Offset,
-    /// -1 if the leader's log lacks records that the group knew: this replaces all that was stored.
+    /// The number of finished records, or -1 if the leader's log has lost records that the group knew. With -1 and a
+    /// start offset, the change replaces the stored state.
     pub finished_count: i32,
-    /// Records keep the furthest state that they had.
+    /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
 }
 
@@ -181,7 +182,8 @@ impl Machine for ShareState {
                 ctx.reply(origin.request, reply);
             }
             Input::TopicsDeleted(topics) => {
-                let (state, deleted) = (ctx.state, topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>());
+                let state = ctx.state;
+                let deleted = topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>();
                 forget(ctx, deleted.into_iter().flat_map(|topic| keys_of(state, topic)));
             }
             Input::TopicsChanged(image) => self.image = Arc::clone(image),
@@ -201,7 +203,7 @@ impl Machine for ShareState {
 }
 
 impl Key {
-    /// The name that decides which partition of the topic has the state. As in Kafka.
+    /// The coordinator key in Kafka's format, which selects the partition of `__share_group_state`.
     pub fn name(&self) -> String {
         format!("{}:{}:{}", self.group, self.topic, self.partition)
     }

@@ -28,7 +28,7 @@ pub struct Record {
 pub enum Value {
     /// A partition's whole state.
     Snapshot(Arc<Stored>),
-    /// Only Kafka writes these.
+    /// An incremental change. Only Kafka writes updates.
     Update(Update),
     Tombstone,
 }
@@ -36,9 +36,9 @@ pub enum Value {
 /// What has changed since the record before.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Update {
-    /// -1 if it is unchanged.
+    /// The new leader epoch, or -1 if unchanged.
     pub leader_epoch: i32,
-    /// -1 if it is unchanged.
+    /// The new start offset, or -1 if unchanged.
     pub start: Offset,
     pub batches: Vec<StateBatch>,
 }

@@ -6,22 +6,22 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 use super::{EventContext, Partition, Record, Request, Status, Timer, Transactions};
 use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
-/// How long a request waits for a transaction to end. Then its client asks again.
+/// How long a request waits for a transaction to end. After that, the client is told to retry.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a broker's request waits. It covers many transactions, and the slowest one delays all.
+/// How long a broker's request waits. Such a request covers many transactions, and the slowest one delays all.
 const BROKERS_TIMEOUT: Duration = Duration::from_millis(100);
 /// The first version of AddPartitionsToTxn that brokers send.
 const OF_BROKERS_FROM: i16 = 4;
 
-/// How long early commits are remembered.
+/// How long a commit that arrived before its records is remembered.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
 /// The minimum time between two steps for one transactional id, because a step decides about each
 /// id only once.
 const TICK: Duration = Duration::from_millis(1);
 
-/// The in-memory state of one transactional id. All of it may be lost: a timer reads the stored
-/// transaction and does what is missing. Whatever is noted here before its record is written has a
-/// time at which it is checked again, in case the log refuses the record.
+/// The in-memory state of one transactional id. Losing this state is safe: a timer reads the stored transaction and
+/// completes the missing work. Every field that is set before its record is written has a deadline for a recheck, in
+/// case the log rejects the record.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// Requests that are decided later, in the order in which they came.
@@ -36,7 +36,7 @@ pub(super) struct Activity {
     early_commit: Option<(TransactionalProducer, MonotonicTime)>,
     /// When the timer of this transactional id fires.
     wakes_at: Option<MonotonicTime>,
-    /// The time of the last turn.
+    /// The time of the last step that handled this transactional id.
     looked_at: MonotonicTime,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct HeldRequest {
 }
 
 impl HeldRequest {
-    /// When its client is told to ask again.
+    /// When the request times out and the client is told to retry. `None` while it waits for a producer id.
     fn until(&self) -> Option<MonotonicTime> {
         let is_of_broker = matches!(self.request, Request::AddPartitions(_)) && self.origin.version >= OF_BROKERS_FROM;
         let max_wait = if is_of_broker { BROKERS_TIMEOUT } else { WAIT_TIMEOUT };
@@ -64,9 +64,9 @@ impl HeldRequest {
 pub(super) struct MarkerProgress {
     /// The partitions that still lack a marker; `None` while the first call is under way.
     pub left: Option<Vec<Partition>>,
-    /// When they are asked for again; `None` while a call is surely under way.
+    /// When the missing markers are retried; `None` while a call is known to be in flight.
     pub again_at: Option<MonotonicTime>,
-    /// The pause before that.
+    /// The backoff before the next retry.
     pub pause: Duration,
     /// Whether the first call is made only once the log has accepted the outcome.
     pub awaits_record: bool,
@@ -108,7 +108,7 @@ impl Activity {
         if now < first + WAIT_TIMEOUT { ErrorCode::ConcurrentTransactions } else { ErrorCode::InvalidTxnState }
     }
 
-    /// Takes the requests whose time is over.
+    /// Removes and returns the held requests that have timed out.
     pub fn take_late(&mut self, now: MonotonicTime) -> Vec<HeldRequest> {
         self.held.extract_if(.., |held| held.until().is_some_and(|until| until <= now)).collect()
     }
@@ -120,7 +120,7 @@ impl Transactions {
         self.activities.entry(id.clone()).or_default()
     }
 
-    /// Sets the id's timer to the next thing to do, after a step has decided about it.
+    /// Reschedules the transactional id's timer at the end of a step.
     pub(super) fn decided(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         if let Some(activity) = self.activities.get_mut(id) {
             activity.looked_at = ctx.now.monotonic;
@@ -145,7 +145,7 @@ impl Transactions {
         }
     }
 
-    /// Forgets the fallbacks that were kept in case the log refused this record.
+    /// Cancels the retries that were scheduled in case the log rejected this record.
     pub(super) fn written(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         let Some(activity) = self.activities.get_mut(&record.id) else { return };
         match record.value.as_ref().map(|transaction| transaction.status) {
@@ -163,7 +163,7 @@ impl Transactions {
         self.set_timer(&record.id, deadlines);
     }
 
-    /// Notes that the id's timer has fired, and forgets an expired early commit.
+    /// Records that the id's timer has fired, and forgets an expired early commit.
     pub(super) fn timer_came_up(&mut self, id: &Str, now: MonotonicTime) -> &mut Activity {
         let activity = self.activity(id);
         activity.wakes_at = None;
@@ -171,8 +171,8 @@ impl Transactions {
         activity
     }
 
-    /// Forgets the calls of a step whose records were refused, because they were never made.
-    /// Returns the requests that may have waited for them. The timer repeats calls for markers.
+    /// Forgets the calls of a step whose records were rejected, because they were never made. Returns the requests that
+    /// may have waited for them. The timer repeats calls for markers.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;

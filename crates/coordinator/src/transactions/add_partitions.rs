@@ -7,8 +7,8 @@ use super::decision::{Decided, Decision};
 use super::{AddPartitions, Reply, Status, Transaction};
 use crate::runtime::TransactionalProducer;
 
-/// Adds partitions to the producer's transaction, and opens one if there is none. With `verify_only` it only says which of
-/// them are in it.
+/// Adds partitions to the producer's transaction, and opens one if there is none. With `verify_only`, only reports
+/// which of the partitions are in the transaction.
 pub(super) fn decide_add_partitions(
     stored: Option<&Transaction>,
     request: &AddPartitions,
@@ -61,7 +61,7 @@ fn verified(stored: &Transaction, request: &AddPartitions) -> Reply {
     Reply::AddPartitions(outcomes.collect())
 }
 
-/// Only the client that has the transactional id may use it.
+/// Checks that the sender has the transactional id's current producer id and epoch.
 pub(super) fn check_producer(stored: &Transaction, sender: TransactionalProducer) -> Result<(), ErrorCode> {
     let expected = stored.successor();
     if sender.id != expected.id {

@@ -3,10 +3,10 @@ use raftsman_types::{ErrorCode, ProducerId};
 use super::{Reply, Transaction};
 use crate::runtime::TransactionalProducer;
 
-/// A decision, or the error that the request is answered with.
+/// A decision, or the error code for the response.
 pub(super) type Decided = Result<Decision, ErrorCode>;
 
-/// What a request leads to.
+/// The outcome of deciding a request.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Decision {
     /// Nothing changes.
@@ -17,14 +17,14 @@ pub(super) enum Decision {
     EndFirst(Transaction),
     /// The request is decided again once the markers that it waits for are written.
     AwaitEnd,
-    /// There is nothing to commit yet. Kafka's client (4.x) can send a commit before its records.
-    /// It sends the records when it is told to try again, and gives up at any other error.
+    /// There is nothing to commit yet. Kafka's client (4.x) can send a commit before its records. It sends the records
+    /// when it is told to try again, and treats any other error as fatal.
     IsEarly(TransactionalProducer),
     /// The request is decided again with an unused producer id.
     AwaitProducerId,
 }
 
-/// Producer ids that nobody in the cluster has had.
+/// Producer ids that are allocated to this coordinator and have never been used.
 #[derive(Debug, Default)]
 pub(super) struct UnusedIds(Vec<ProducerId>);
 

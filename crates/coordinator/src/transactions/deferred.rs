@@ -17,7 +17,7 @@ use super::{
     Call, DeferredMarkers, EventContext, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions,
 };
 
-/// The backoff after a failed call or a refused record.
+/// The backoff after a failed call or a rejected record.
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl DeferredMarkers {
@@ -26,7 +26,7 @@ impl DeferredMarkers {
         image.topic(self.topic_id).is_some() || image.deleted_topics.contains_key(&self.topic_id)
     }
 
-    /// `None` while the topic is deleted.
+    /// The call that writes these markers; `None` while the topic is deleted.
     fn call(&self, id: &Str, image: &MetadataImage) -> Option<Call> {
         let name = Str::copy_from(&image.topic(self.topic_id)?.name);
         Some(Call::Markers(Markers {
@@ -51,11 +51,12 @@ impl Transaction {
         self.topic_ids.iter().any(|(name, id)| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
     }
 
-    /// Defers the markers of an ending transaction for the topics that have lost their names.
-    /// Afterwards each name has one id.
+    /// Defers an ending transaction's markers for topics that were deleted, or undeleted under another name. Afterwards
+    /// each name in `topic_ids` has one id.
     pub(super) fn defer_markers(&mut self, image: &MetadataImage) {
         let Status::Ending(end) = self.status else { return };
-        let (producer, bumps_epoch) = (self.producer, self.bumps_epoch);
+        let producer = self.producer;
+        let bumps_epoch = self.bumps_epoch;
         let mut deleted_names = BTreeSet::new();
         for (name, topic_id) in std::mem::take(&mut self.topic_ids) {
             let current = image.topic_by_name(&name).map(|topic| topic.id);
@@ -90,8 +91,8 @@ impl Transactions {
         }
     }
 
-    /// Sets the timer if some deferred markers can be written. The calls get a step of their own,
-    /// because the calls of a step are dropped if the log refuses its records.
+    /// Sets the timer if some deferred markers can be written. The calls get a step of their own, because the calls of
+    /// a step are dropped if the log rejects its records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);
@@ -100,7 +101,10 @@ impl Transactions {
 
     pub(super) fn send_deferred(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         // A duplicate call could arrive during the producer's next transaction.
-        let Some(stored) = ctx.state.get(id).filter(|_| !self.deferred_calls.contains_key(id)) else { return };
+        if self.deferred_calls.contains_key(id) {
+            return;
+        }
+        let Some(stored) = ctx.state.get(id) else { return };
         ctx.judge_by([id.clone()]);
         for call in stored.deferred.iter().filter_map(|markers| markers.call(id, &self.image)) {
             *self.deferred_calls.entry(id.clone()).or_default() += 1;

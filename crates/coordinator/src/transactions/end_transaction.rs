@@ -56,7 +56,7 @@ fn end_with_new_epoch(
     {
         return match (was, end) {
             _ if was == end && stored.is_only_fencing() => Ok(renew_producer(stored, unused, now)),
-            // The client did not get the answer to its last request.
+            // The client did not get the response to its last request.
             _ if was == end => Ok(Decision::Reply(ended(stored.successor()))),
             // The transaction had timed out.
             (TransactionEnd::Aborted, _) => Err(ErrorCode::ProducerFenced),

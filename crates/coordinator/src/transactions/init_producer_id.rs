@@ -5,9 +5,11 @@ use super::decision::{Decided, Decision, UnusedIds};
 use super::{Reply, Status, Transaction, TransactionsConfig};
 use crate::runtime::TransactionalProducer;
 
-/// Gives the transactional id's client a new epoch, which fences all earlier ones. An open transaction is aborted first.
+/// Gives the transactional id's client a new epoch, which fences all earlier ones. An open transaction is aborted
+/// first.
 ///
-/// A client that sends the producer it has (KIP-360) only goes on if nobody else has got the transactional id since.
+/// A client that sends its current producer id and epoch (KIP-360) is fenced if another client has initialized the
+/// transactional id since.
 pub(super) fn decide_init_producer_id(
     config: &TransactionsConfig,
     stored: Option<&Transaction>,
@@ -27,7 +29,7 @@ pub(super) fn decide_init_producer_id(
     match stored.status {
         Status::Ending(_) => Ok(Decision::AwaitEnd),
         Status::Ongoing => Ok(Decision::EndFirst(stored.fenced(sender, now))),
-        // The client did not get the answer to its last request.
+        // The client did not get the response to its last request.
         _ if is_repeated && !stored.is_only_fencing() => Ok(Decision::Reply(given(stored.producer))),
         _ if stored.has_last_epoch() => Ok(first_epoch(request, sender, unused, now)),
         _ => {
@@ -52,7 +54,7 @@ fn check(config: &TransactionsConfig, request: &InitProducerIdRequest) -> Result
     Ok(())
 }
 
-/// The producer that the client has.
+/// The producer id and epoch in the request, if any.
 fn sender(request: &InitProducerIdRequest) -> Result<Option<TransactionalProducer>, ErrorCode> {
     let sender =
         TransactionalProducer { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };

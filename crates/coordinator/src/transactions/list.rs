@@ -6,7 +6,7 @@ use raftsman_types::WallTime;
 
 use super::{Filter, ListedTransaction, Partition, State, Transaction};
 
-/// Describes a transaction. `left` are the partitions that still need a marker, if some have got theirs.
+/// Describes a transaction. `left` are the partitions that still need a marker, if known.
 pub(super) fn describe(id: &Str, stored: &Transaction, left: Option<&[Partition]>) -> DescribedTransaction {
     let mut topics: BTreeMap<&Str, Vec<i32>> = BTreeMap::new();
     let partitions: Box<dyn Iterator<Item = &Partition>> = match left {
@@ -28,7 +28,7 @@ pub(super) fn describe(id: &Str, stored: &Transaction, left: Option<&[Partition]
     }
 }
 
-/// The transactions that the filter lets through.
+/// The transactions that match the filter.
 pub(super) fn list(state: &State, filter: &Filter, now: WallTime) -> Vec<ListedTransaction> {
     let is_listed = |stored: &Transaction| {
         (filter.states.is_empty() || filter.states.contains(stored.status.name()))

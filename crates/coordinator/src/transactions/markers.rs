@@ -61,10 +61,8 @@ impl Transactions {
         let id = asked.transactional_id;
         ctx.judge_by([id.clone()]);
         let mut current = ctx.state.get(&id).cloned();
-        let is_asked_for = current
-            .as_ref()
-            .is_some_and(|stored| stored.status == Status::Ending(asked.end) && stored.producer == asked.producer);
-        if !is_asked_for {
+        let Some(stored) = &current else { return };
+        if stored.status != Status::Ending(asked.end) || stored.producer != asked.producer {
             return;
         }
         let done: BTreeSet<&Partition> =
@@ -81,7 +79,7 @@ impl Transactions {
         self.decided(ctx, &id);
     }
 
-    /// Records that all markers are written. If the log refuses that, the timer tries again.
+    /// Records that all markers are written. If the log rejects that, the timer tries again.
     pub(super) fn end(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
             markers.again_at = Some(ctx.now.monotonic + BACKOFF.max);
@@ -109,7 +107,7 @@ fn markers(id: &Str, ending: &Transaction, end: TransactionEnd, left: Option<&Ve
 pub(super) fn is_done(error: ErrorCode) -> bool {
     match error {
         ErrorCode::None => true,
-        // The producer has gone on there with a higher epoch, which ended the transaction.
+        // The partition has already seen a higher producer epoch, which ended the transaction there.
         ErrorCode::InvalidProducerEpoch => true,
         // The log's format is older than transactions.
         ErrorCode::UnsupportedForMessageFormat => true,

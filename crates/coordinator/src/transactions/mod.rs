@@ -49,7 +49,7 @@ pub use transaction::{DeferredMarkers, State, Status, Transaction};
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
-    /// The number of unanswered calls for deferred markers, by transactional id.
+    /// The number of in-flight calls for deferred markers, by transactional id.
     deferred_calls: HashMap<Str, usize>,
     image: Arc<MetadataImage>,
     /// See [`Record::omits_tags`].
@@ -58,10 +58,10 @@ pub struct Transactions {
 
 type EventContext<'a> = runtime::EventContext<'a, Transactions>;
 
-/// What transactions wait for.
+/// The timers of the transaction coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Something is due for a transactional id.
+    /// A timeout or retry of a transactional id is due.
     Wake,
     /// Starts a search for unused transactional ids, from the id that the timer names.
     Expiry,

@@ -23,7 +23,7 @@ const EPOCH_BUMPING_CLIENT: i16 = 2;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Record {
     pub id: Str,
-    /// What is stored of it from now on.
+    /// The new state of the transactional id.
     pub value: Option<Arc<Transaction>>,
     /// Whether the value leaves out its tagged fields. The next coordinator then does not recognize
     /// a client that repeats a request with its previous epoch, as in Kafka 3, and has no deferred markers.
@@ -42,7 +42,7 @@ impl runtime::Record for Record {
         self.id.clone()
     }
 
-    /// The value's version is the lowest that holds all of it.
+    /// Encodes the value in the lowest version that can hold all its fields.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         let key = versioned(&TransactionLogKey { transactional_id: self.id.clone() }, KEY)?;
         let value = self.value.as_ref().map(|transaction| {
@@ -109,7 +109,7 @@ fn to_value(transaction: &Transaction) -> TransactionLogValue {
         next_producer_epoch: ProducerEpoch::NONE.0,
         transaction_timeout_ms: transaction.timeout_ms,
         transaction_status: status_number(transaction.status),
-        // Kafka writes null here, and expects it.
+        // Kafka writes and expects null partitions in the Empty state.
         transaction_partitions: (transaction.status != Status::Empty).then(|| topics.into_iter().map(topic).collect()),
         transaction_last_update_timestamp_ms: transaction.updated_ms,
         transaction_start_timestamp_ms: transaction.started_ms,
@@ -229,7 +229,7 @@ fn status(number: i8) -> Result<Option<Status>, RecordError> {
         3 | 7 => Status::Ending(TransactionEnd::Aborted),
         4 => Status::Ended(TransactionEnd::Committed),
         5 => Status::Ended(TransactionEnd::Aborted),
-        // Dead.
+        // 6 is Kafka's state Dead.
         6 => return Ok(None),
         number => return Err(RecordError::UnknownStatus { kind: "transaction", number }),
     }))

@@ -7,7 +7,7 @@ use raftsman_types::ErrorCode;
 use super::{Reply, Request};
 
 impl Request {
-    /// The transactional id it is about. It decides which partition of `__transaction_state` is asked.
+    /// The request's transactional id, which selects the partition of `__transaction_state`.
     pub fn transactional_id(&self) -> Option<&Str> {
         match self {
             Request::InitProducerId(request) => request.transactional_id.as_ref(),
@@ -18,7 +18,7 @@ impl Request {
         }
     }
 
-    /// The answer to a request that failed as a whole.
+    /// The response to a request that failed as a whole.
     pub fn rejection(&self, error: ErrorCode) -> Reply {
         let error_code = error.code();
         match self {

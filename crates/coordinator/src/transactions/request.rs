@@ -12,8 +12,8 @@ use crate::runtime::{TransactionEnd, TransactionalProducer};
 /// A partition as transactions name it: topic and index.
 pub type Partition = (Str, i32);
 
-/// The topics that the sender of a request means by its topic names. The receiver's metadata may be
-/// older or newer, and have another topic under the same name.
+/// The topic id that a request's sender has for each topic name. The receiver's metadata may be older or newer, and
+/// have another topic under the same name.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct TopicIds(pub BTreeMap<Str, TopicId>);
 
@@ -49,7 +49,6 @@ pub enum Request {
 /// Partitions that are added to a transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AddPartitions {
-    /// The transaction's owner.
     pub transactional_id: Str,
     /// The producer that writes to the partitions.
     pub producer: TransactionalProducer,
@@ -69,7 +68,6 @@ pub struct AddPartitions {
 pub struct Filter {
     /// Kafka's names of states.
     pub states: BTreeSet<Str>,
-    /// Ids of producers.
     pub producers: BTreeSet<ProducerId>,
     /// Only transactions that have been open for longer than this, in milliseconds.
     pub open_longer_than_ms: Option<i64>,
@@ -80,15 +78,15 @@ pub struct Filter {
 pub struct ListedTransaction {
     pub transactional_id: Str,
     pub producer_id: ProducerId,
-    /// Kafka's name of its state.
+    /// Kafka's name of the transaction's state.
     pub state: Str,
 }
 
-/// The answers, in the order of [`Request`].
+/// The responses, in the order of [`Request`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     InitProducerId(InitProducerIdResponse),
-    /// All partitions have the same result, except that a check may find some of them missing.
+    /// All partitions have the same result, except that `verify_only` may find some of them missing.
     AddPartitions(Vec<(Partition, ErrorCode)>),
     EndTransaction(EndTxnResponse),
     Describe(Box<DescribedTransaction>),
@@ -107,11 +105,10 @@ pub enum Call {
 /// The markers that end one transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Markers {
-    /// Whose transaction it was.
     pub transactional_id: Str,
     /// Producer and epoch of the markers.
     pub producer: TransactionalProducer,
-    /// Whether it was committed or aborted.
+    /// Whether the transaction was committed or aborted.
     pub end: TransactionEnd,
     /// The partitions with records of the transaction.
     pub partitions: Vec<Partition>,

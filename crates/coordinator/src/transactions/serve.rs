@@ -15,7 +15,7 @@ use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Tra
 use crate::Incident;
 use crate::runtime::Origin;
 
-/// What is stored of a transactional id, with the changes of this step.
+/// The stored state of a transactional id, with the changes of this step.
 pub(super) type Current = Option<Arc<Transaction>>;
 
 /// A request that is being decided.
@@ -27,7 +27,7 @@ struct OpenRequest<'a> {
 }
 
 impl Transactions {
-    /// Answers a request, or holds it up until it can be answered.
+    /// Responds to a request, or holds the request until it can be decided.
     pub(super) fn serve(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request) {
         if let Request::List(filter) = request {
             ctx.judge_by_all();
@@ -94,7 +94,8 @@ impl Transactions {
                 Err(error) => ctx.reply(origin.request, request.rejection(error)),
                 Ok(Decision::Reply(reply)) => ctx.reply(origin.request, reply),
                 Ok(Decision::Write(next, _)) if is_too_large(ctx, id, &next) => {
-                    let (partitions, limit) = (next.partitions.len(), ctx.max_record_bytes);
+                    let partitions = next.partitions.len();
+                    let limit = ctx.max_record_bytes;
                     ctx.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
                     ctx.reply(origin.request, request.rejection(ErrorCode::UnknownServerError));
                 }
@@ -103,7 +104,8 @@ impl Transactions {
                     ctx.reply(origin.request, reply);
                 }
                 Ok(Decision::EndFirst(next)) => {
-                    let (client_id, host) = (origin.client_id.clone(), origin.client_host.clone());
+                    let client_id = origin.client_id.clone();
+                    let host = origin.client_host.clone();
                     ctx.report(Incident::TransactionFenced { id: id.clone(), client_id, host });
                     self.write(ctx, id, current, next);
                     continue;
@@ -131,7 +133,8 @@ impl Transactions {
         origin: &Origin,
         request: &Request,
     ) -> Decided {
-        let (now, unused) = (ctx.now.wall, &mut self.unused_ids);
+        let now = ctx.now.wall;
+        let unused = &mut self.unused_ids;
         match request {
             Request::InitProducerId(request) => decide_init_producer_id(ctx.config, stored, request, unused, now),
             Request::AddPartitions(request) => decide_add_partitions(stored, request, &self.image, now),
@@ -146,9 +149,9 @@ impl Transactions {
         self.activity(id).held.push(held);
     }
 
-    /// Writes a transaction's next state, and starts what follows from it.
+    /// Writes a transaction's next state, and starts the timeout or the markers that the state requires.
     pub(super) fn write(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
-        // Deferred markers outlast the producer.
+        // Deferred markers are kept when the producer id or epoch changes.
         next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
         next.defer_markers(&self.image);
         self.schedule_deferred(ctx, id, &next);
@@ -168,7 +171,7 @@ impl Transactions {
         *current = Some(self.store(ctx, id, next));
     }
 
-    /// Writes a transaction's record, and starts nothing.
+    /// Writes a transaction's record without starting a timeout or markers.
     pub(super) fn store(&self, ctx: &mut EventContext<'_>, id: &Str, next: Transaction) -> Arc<Transaction> {
         let next = Arc::new(next);
         ctx.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)), omits_tags: self.omits_tags }]);
@@ -176,8 +179,8 @@ impl Transactions {
     }
 }
 
-/// Whether an open transaction would leave no room for the record that ends it, which is a little
-/// larger.
+/// Whether the record that ends this open transaction could exceed the size limit. That record is slightly larger than
+/// the current record.
 fn is_too_large(ctx: &EventContext<'_>, id: &Str, next: &Transaction) -> bool {
     next.status == Status::Ongoing && record_bytes(id, next) > ctx.max_record_bytes
 }

@@ -130,8 +130,7 @@ fn the_client_that_has_the_transactional_id() {
     ]);
 }
 
-/// The client did not get the answer to its EndTxn, its transaction has timed out, or its request
-/// is late.
+/// The client did not get the response to its EndTxn, its transaction has timed out, or its request is late.
 #[test]
 #[rustfmt::skip]
 fn a_client_with_the_epoch_before() {

@@ -10,7 +10,7 @@ use crate::Incident;
 /// The minimum time that clients get to find this coordinator before it aborts transactions that
 /// timed out meanwhile.
 const GRACE: Duration = Duration::from_secs(10);
-/// The pause before an abort that the log refused is tried again.
+/// The pause before an abort that the log rejected is tried again.
 const RETRY: Duration = Duration::from_secs(1);
 /// About how many tombstones one pass writes. The next pass writes the rest.
 const RECORDS_PER_PASS: usize = 1_000;
@@ -37,7 +37,7 @@ impl Transactions {
         loaded
     }
 
-    /// Does what is due for one transactional id.
+    /// Handles the due timeouts and retries of one transactional id.
     pub(super) fn wake(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         ctx.judge_by([id.clone()]);
         let now = ctx.now.monotonic;
@@ -47,10 +47,13 @@ impl Transactions {
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
-        // Entries that do not fit the stored status are left over from a record that the log
-        // refused.
-        activity.times_out_at.take_if(|_| status != Some(Status::Ongoing));
-        activity.markers.take_if(|_| !matches!(status, Some(Status::Ending(_))));
+        // Entries that do not fit the stored status are left over from a record that the log rejected.
+        if status != Some(Status::Ongoing) {
+            activity.times_out_at = None;
+        }
+        if !matches!(status, Some(Status::Ending(_))) {
+            activity.markers = None;
+        }
         let has_timed_out = activity.times_out_at.is_some_and(|at| at <= now);
         let markers = activity.markers.as_ref().filter(|markers| markers.again_at.is_some_and(|at| at <= now));
         let left = markers.map(|markers| markers.left.clone());
@@ -63,7 +66,7 @@ impl Transactions {
                     partitions: open.partitions.len(),
                 });
                 self.activity(id).times_out_at = Some(now + RETRY);
-                // Its client can only abort, and then go on.
+                // The client can recover: it must abort, and can then start a new transaction.
                 self.write(ctx, id, &mut current, open.fenced(Some(open.producer), ctx.now.wall));
                 self.resume(ctx, id, &mut current);
             }
@@ -76,12 +79,13 @@ impl Transactions {
         self.decided(ctx, id);
     }
 
-    /// Forgets transactional ids that have not been used for long.
+    /// Deletes transactional ids that have been unused for `transactional.id.expiration.ms`.
     pub(super) fn expire(&mut self, ctx: &mut EventContext<'_>, first: &Str) {
         if ctx.now.is_expiry_suspended {
             return schedule_expiry(ctx, None);
         }
-        let (now, retention) = (ctx.now.wall.0, ctx.config.id_expiration_ms);
+        let now = ctx.now.wall.0;
+        let retention = ctx.config.id_expiration_ms;
         let is_expired = |stored: &Transaction| {
             !stored.status.is_open()
                 && now.saturating_sub(stored.updated_ms) >= retention
@@ -102,8 +106,8 @@ impl Transactions {
     }
 }
 
-/// Schedules the next pass: soon and from the id `unfinished`, or after the interval and from the
-/// first id.
+/// Schedules the next expiry pass. An unfinished pass resumes at the id `unfinished` after a short pause. Otherwise a
+/// new pass starts after the check interval.
 fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
     let after = if unfinished.is_some() { PAUSE } else { ctx.config.id_expiration_check_interval.max(PAUSE) };
     ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);

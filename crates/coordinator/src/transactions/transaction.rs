@@ -9,15 +9,14 @@ use crate::runtime::{TransactionEnd, TransactionalProducer};
 /// The highest epoch that a client is given. The one above is reserved for fencing that client.
 const LAST_CLIENT_EPOCH: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
-/// What is stored of a transactional id: its producer and the state of its last transaction.
+/// The stored state of a transactional id: its producer and the state of its last transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Transaction {
     pub status: Status,
     /// The producer that may use the transactional id. While a transaction is ending, this is the
     /// producer of its markers.
     pub producer: TransactionalProducer,
-    /// The producer that the same client had before `producer`. The client may have lost the answer
-    /// and ask again with it.
+    /// The client's producer id and epoch before `producer`. A client that missed the response retries with them.
     pub previous: Option<TransactionalProducer>,
     /// While a transaction is ending: the client's next producer id, if the epochs of this one are used up.
     pub next_producer_id: Option<ProducerId>,
@@ -33,7 +32,7 @@ pub struct Transaction {
     pub timeout_ms: i32,
     /// When the last transaction was opened; -1 if this producer has had none.
     pub started_ms: i64,
-    /// When this was written.
+    /// When the record was written.
     pub updated_ms: i64,
     /// Whether the client gets a new epoch for each transaction (`transaction.version` 2, KIP-890). Then markers have a
     /// higher epoch than the transaction's records.
@@ -56,7 +55,7 @@ pub struct DeferredMarkers {
 pub enum Status {
     /// The producer has not had a transaction.
     Empty,
-    /// Open.
+    /// The transaction is open.
     Ongoing,
     /// The outcome is decided, and markers are being written.
     Ending(TransactionEnd),
@@ -65,7 +64,7 @@ pub enum Status {
 }
 
 impl Status {
-    /// Kafka's name.
+    /// Kafka's name for the state.
     pub fn name(self) -> &'static str {
         match self {
             Status::Empty => "Empty",
@@ -128,9 +127,9 @@ impl Transaction {
         self.partitions.range((topic.clone(), i32::MIN)..=(topic.clone(), i32::MAX)).map(|(_, index)| *index)
     }
 
-    /// The transaction with more partitions. If it is over, a new one starts.
+    /// Returns the transaction with partitions added. Starts a new transaction if none is ongoing.
     pub(super) fn with_partitions(&self, added: &BTreeSet<Partition>, bumps_epoch: bool, now: WallTime) -> Transaction {
-        // A client that uses its new producer has evidently received it.
+        // The client uses its new epoch, so it will not retry with the previous epoch.
         let previous = None;
         let mut next =
             Transaction { status: Status::Ongoing, previous, updated_ms: now.0, bumps_epoch, ..self.clone() };
@@ -166,7 +165,8 @@ impl Transaction {
         Transaction { producer, previous, next_producer_id, bumps_epoch, ..self.ending(end, now) }
     }
 
-    /// Aborts it with an epoch that fences its producer. `previous` is that producer if its client may go on.
+    /// Returns the transaction as aborting, with an epoch that fences its producer. `previous` is that producer if its
+    /// client may recover.
     pub(super) fn fenced(&self, previous: Option<TransactionalProducer>, now: WallTime) -> Transaction {
         let next = self.ending_with_epoch(TransactionEnd::Aborted, None, now);
         Transaction { previous, bumps_epoch: self.bumps_epoch && next.bumps_epoch, ..next }
@@ -190,7 +190,7 @@ impl TransactionalProducer {
     pub(super) const NONE: TransactionalProducer =
         TransactionalProducer { id: ProducerId::NONE, epoch: ProducerEpoch::NONE };
 
-    /// Stops at the highest epoch.
+    /// Bumps the epoch, saturating at `i16::MAX`.
     pub(super) fn next_epoch(self) -> TransactionalProducer {
         TransactionalProducer { id: self.id, epoch: ProducerEpoch(self.epoch.0.saturating_add(1)) }
     }

@@ -8,7 +8,8 @@ use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_coordinator::runtime::RequestId;
 use raftsman_types::ErrorCode;
 
-/// A group `g` in generation 1 with the static member `i~1`, the dynamic `c~2` leading nothing, and `s` storing offsets.
+/// A group `g` in generation 1 with the static leader `i~1` and the dynamic member `c~2`, and a group `s` that only
+/// stores offsets.
 fn bench() -> Bench {
     let mut bench = Bench::new(CoordinatorConfig {
         initial_rebalance_delay: Duration::from_millis(10),
@@ -37,7 +38,7 @@ fn run(bench: &mut Bench, line: &str) -> String {
     own.unwrap_or_else(|| "waits".to_owned())
 }
 
-/// (line, what its answer contains)
+/// (line, what its response contains)
 const CASES: &[(&str, &str)] = &[
     // INVALID_GROUP_ID: members need a name for their group; offsets may be stored without.
     ("join session=10000 protocols=range:A", "INVALID_GROUP_ID"),
@@ -116,7 +117,7 @@ fn every_error_has_its_cause() {
     }
 }
 
-/// Java's consumer ends at every other error of these APIs.
+/// The Java consumer treats every other error of these APIs as fatal.
 #[test]
 fn a_coordinator_that_is_not_ready_returns_only_retriable_errors() {
     let (loading, unavailable) = (ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable);

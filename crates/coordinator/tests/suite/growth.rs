@@ -1,5 +1,5 @@
-//! A request costs what it touches, not what exists. The measure is the memory that it holds at
-//! once: that does not depend on the machine, and shows each copy or list of all members or topics.
+//! The cost of a request must not grow with the group. The measure is peak memory, which does not depend on the machine
+//! and reveals every copy of all members or topics.
 
 use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_metadata::MetadataImage;
@@ -35,7 +35,7 @@ fn joins_and_heartbeats_cost_no_more_in_a_large_group() {
         bench.change_topics(with_topic(&MetadataImage::default(), "t"));
         let mut costs = |members: std::ops::Range<usize>| {
             let (last, joined) = (members.end, cost(&mut bench, join, members));
-            // The group assigns, and hears of a topic that it does not read.
+            // The group computes an assignment, and sees a change to a topic that it does not subscribe to.
             bench.pass_to(bench.now_ms() + 4_000);
             cost(&mut bench, join, 0..2);
             bench.change_topics(with_topic(&bench.image, "x"));

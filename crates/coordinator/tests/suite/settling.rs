@@ -1,5 +1,6 @@
-//! How long a consumer group of many members takes to settle, in simulated time. The members behave like Kafka's own consumers:
-//! they send heartbeats as often as they are told, and at once when they have given up or got partitions.
+//! How long a consumer group of many members takes to settle, in simulated time. The members behave like Kafka's own
+//! consumers: they send heartbeats as often as they are told, and immediately when they have given up or got
+//! partitions.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -45,7 +46,7 @@ struct Cost {
     settled_ms: u64,
     /// The longest time that nobody read a partition of a member that had not died.
     pause_ms: u64,
-    /// Partitions that were taken from somebody.
+    /// The number of partitions that were revoked from a member.
     moved: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Every answer can be written in every version it is asked in, errors included.
+//! Every response, including errors, can be encoded in every version of its request.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -48,7 +48,7 @@ fn check(reply: Reply, version: i16, line: &str) {
         Reply::Heartbeat(response) => round_trip(&response, version, line),
         Reply::LeaveGroup(response) => round_trip(&response, version, line),
         Reply::OffsetCommit(response) => round_trip(&response, version, line),
-        // Versions with one group only have a form of their own, which the handler makes.
+        // Versions before 8 have a single-group format, which the broker's handler builds.
         Reply::OffsetFetch(group) if version >= 8 => {
             round_trip(&OffsetFetchResponse { groups: vec![group], ..Default::default() }, version, line);
         }

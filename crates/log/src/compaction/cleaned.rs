@@ -66,9 +66,8 @@ impl RenamedFiles {
         self.0.append(&mut later.0);
     }
 
-    /// Restores the old names because of `error`, which becomes permanent if one cannot be
-    /// restored. That includes a file that is already gone: an earlier deleted segment may have had
-    /// the same `.deleted` name, and its removal goes by name only.
+    /// Restores the old names after `error`. Returns `error`, made permanent if a name cannot be restored. A renamed
+    /// file may already be gone, because the delayed removal of an earlier segment can hit the same `.deleted` name.
     pub(crate) fn undo(&self, storage: &LogStorage, error: StorageError) -> StorageError {
         let undone = self.0.iter().rev().try_for_each(|(from, to)| storage.fs.rename(to, from));
         if undone.is_ok() { error } else { error.into_permanent() }
@@ -86,7 +85,7 @@ pub struct CleanedGroup {
     pub(crate) storage: LogStorage,
     pub(crate) segment: Option<Segment>,
     pub(crate) base_offset: Offset,
-    /// Base offsets and sizes of the segments it replaces.
+    /// Base offsets and sizes of the segments that the compacted segment replaces.
     pub(crate) replaces: Vec<(Offset, u64)>,
     /// The log's generations when the compaction started.
     pub(crate) generation: (u64, u64),
@@ -179,8 +178,8 @@ impl<'a> CleanedWriter<'a> {
     /// Completes the files and syncs them.
     pub(super) fn finish(mut self) -> Result<Segment, StorageError> {
         self.write_buffer()?;
-        // Not named "sync", because nothing relies on these files yet: they are removed and the log
-        // is unchanged.
+        // The error says "write out", not "sync", so that a full disk is a transient error: nothing
+        // relies on these files yet, so they are removed and the log is unchanged.
         self.file.sync_data().context("write out", &self.path)?;
         let base_offset = self.segment.base_offset;
         let files = CleanedFiles { storage: self.storage, base_offset };

@@ -20,7 +20,7 @@ pub enum CompactionError {
     /// The log was truncated, or its oldest segments were removed, while the compaction ran.
     #[error("the log was changed during the compaction")]
     Superseded,
-    /// A stored batch is damaged. It is not rewritten, because a new CRC would hide the damage.
+    /// A stored batch is corrupt. The batch is not rewritten, because a new CRC would hide the corruption.
     #[error("{} is corrupt at offset {offset}: {source}", path.display())]
     Corrupt { path: PathBuf, offset: Offset, source: BatchError },
     /// A file operation failed. Acknowledged records are not affected, but the disk should be

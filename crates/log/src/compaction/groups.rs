@@ -9,7 +9,8 @@ use crate::config::LogConfig;
 /// merged over time. A group is swapped in under the log's lock, so it has few segments.
 pub(crate) fn group_segments(segments: &[SegmentFacts], config: &LogConfig) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
-    let (mut size, mut index_bytes) = (0, 0);
+    let mut size = 0;
+    let mut index_bytes = 0;
     for (i, segment) in segments.iter().enumerate() {
         if let Some(group) = groups.last_mut() {
             let fits = group.end - group.start < SEGMENTS_PER_STEP
@@ -24,7 +25,8 @@ pub(crate) fn group_segments(segments: &[SegmentFacts], config: &LogConfig) -> V
             }
         }
         groups.push(i..i + 1);
-        (size, index_bytes) = (segment.size, segment.index_bytes);
+        size = segment.size;
+        index_bytes = segment.index_bytes;
     }
     groups
 }

@@ -23,8 +23,7 @@ struct KeySlot {
 const SLOT_BYTES: usize = size_of::<KeySlot>();
 
 impl KeyOffsets {
-    /// Allocates room for as many keys as fit `bytes` at `load_factor`, but for no more than
-    /// `records_max`.
+    /// Allocates slots for as many keys as fit `bytes` at `load_factor`, but for no more than `records_max`.
     pub(crate) fn new(bytes: usize, load_factor: f64, records_max: u64, hash_key: &[u8; 16]) -> KeyOffsets {
         let load_factor = load_factor.clamp(0.1, 0.95);
         let wanted = (records_max as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
@@ -38,7 +37,7 @@ impl KeyOffsets {
         }
     }
 
-    /// Adds a record. Returns false and changes nothing if there is no room for another key.
+    /// Adds a record. Returns false and changes nothing if the key is new and the table is full.
     pub(crate) fn put(&mut self, key: &[u8], offset: Offset) -> bool {
         let (at, is_new) = self.find(key);
         if is_new {
@@ -68,7 +67,7 @@ impl KeyOffsets {
         [hash.h1, hash.h2]
     }
 
-    /// The index of the key's slot and false, or that of the free slot for it and true.
+    /// The index of the key's slot, and whether that slot is still free because the key is new.
     fn find(&self, key: &[u8]) -> (usize, bool) {
         let hash = self.hash(key);
         let count = self.slots.len();

@@ -28,7 +28,7 @@ pub struct CompactionLimits {
     /// `log.cleaner.dedupe.buffer.size` per thread: the most memory used for keys. Keys that do not
     /// fit are compacted in further passes.
     pub dedupe_buffer_bytes: usize,
-    /// `log.cleaner.io.buffer.load.factor`: up to which share (0 to 1) that memory is filled.
+    /// `log.cleaner.io.buffer.load.factor`: the maximum fill ratio (0 to 1) of the dedupe buffer.
     pub load_factor: f64,
     /// `log.cleaner.io.buffer.size` per thread: how much is read or written at once.
     pub io_buffer_bytes: usize,

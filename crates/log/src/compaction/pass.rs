@@ -24,7 +24,7 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// A compaction leaves at least the free disk space divided by this, for checkpoints and metadata.
+/// A compaction leaves at least 1/N of the free disk space unused, for checkpoints and metadata.
 const SPARED_PART: u64 = 8;
 
 /// Throttles a compaction and can stop it.
@@ -57,9 +57,8 @@ pub(crate) struct SourceSegment {
 /// One compaction pass, which runs without the log: it uses only its own copy of the log's state
 /// and the files of sealed segments.
 ///
-/// Call [`Compaction::read_keys`] first, then [`Compaction::next_group`] until it returns `None`.
-/// Pass each group to `Log::announce_swap`, [`CleanedGroup::sync_names`] and `Log::swap`. If the
-/// log refuses a group, the pass is over.
+/// Call [`Compaction::read_keys`] first, then [`Compaction::next_group`] until it returns `None`. Pass each group to
+/// `Log::announce_swap`, [`CleanedGroup::sync_names`] and `Log::swap`. If the log rejects a group, the pass is over.
 #[derive(Debug)]
 pub struct Compaction {
     pub(crate) storage: LogStorage,
@@ -168,7 +167,7 @@ impl Compaction {
     /// not change.
     ///
     /// If the disk is nearly full, segments are compacted one by one, and only those whose result fits.
-    /// They free space for the others, which the next pass compacts.
+    /// Compacting these segments frees space for the others, which the next pass compacts.
     pub fn next_group(&mut self, throttler: &dyn Throttler) -> Result<Option<CleanedGroup>, CompactionError> {
         while let Some(group) = self.groups.pop() {
             let directory = &self.storage.directory;
@@ -185,7 +184,8 @@ impl Compaction {
                 }
             }
             let base_offset = self.sources[group.start].facts.base_offset;
-            let (storage, interval) = (self.storage.clone(), self.config.index_interval_bytes);
+            let storage = self.storage.clone();
+            let interval = self.config.index_interval_bytes;
             let mut writer =
                 CleanedWriter::create(&storage, base_offset, self.limits.io_buffer_bytes, interval, self.now)?;
             let kept = self.clean(group.clone(), Some(&mut writer), throttler)?;
@@ -221,7 +221,8 @@ impl Compaction {
     /// Compacts a segment without writing, to learn whether the result differs and fits into `usable`
     /// bytes. If not, the pass continues after the segment.
     fn is_worth_writing(&mut self, i: usize, usable: u64, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
-        let (before, facts) = (self.transactions.clone(), self.sources[i].facts);
+        let before = self.transactions.clone();
+        let facts = self.sources[i].facts;
         let kept = self.clean(i..i + 1, None, throttler)?;
         let needed = kept.bytes + 2 * facts.index_bytes;
         if !kept.is_changed {
@@ -292,7 +293,7 @@ impl Compaction {
     }
 }
 
-/// Updates the transaction state with a batch and returns what it means for that batch.
+/// Updates the transaction state with a batch and returns whether the batch is obsolete.
 fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> MarkerStatus {
     if !batch.is_control() {
         let is_obsolete = transactions.data(batch.header());
@@ -319,7 +320,8 @@ fn walk_batches(
     let file = storage.fs.open(&path, OpenMode::Read).context("open", &path).map_err(CompactionError::reading)?;
     let mut scanner = BatchScanner::new(&*file, &path, 0, size, block_bytes);
     // The ends of the last two batches. Of two batches that overlap, either may be the corrupt one.
-    let (mut previous, mut offset) = (base_offset, base_offset);
+    let mut previous = base_offset;
+    let mut offset = base_offset;
     loop {
         let header = match scanner.header()? {
             Scanned::Batch(header) => header,
@@ -338,12 +340,13 @@ fn walk_batches(
         if !visit(&header, bytes, ends_segment)? {
             return Ok(false);
         }
-        (previous, offset) = (offset, header.next_offset());
+        previous = offset;
+        offset = header.next_offset();
         scanner.skip(&header);
     }
 }
 
-/// Parses a batch and checks its CRC, because rewriting a damaged batch would give it a valid one.
+/// Parses a batch and checks its CRC, because rewriting a corrupt batch would give it a valid one.
 fn checked(
     storage: &LogStorage,
     source: &SourceSegment,

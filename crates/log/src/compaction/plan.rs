@@ -10,11 +10,11 @@ pub(crate) struct SegmentFacts {
     /// Base offset of the next segment.
     pub(crate) next_base: Offset,
     pub(crate) size: u64,
-    /// Size of its larger index.
+    /// Size of the segment's larger index.
     pub(crate) index_bytes: u64,
-    /// Timestamp of its first batch, ms since 1970; -1 if unknown.
+    /// Timestamp of the segment's first batch, ms since 1970; -1 if unknown.
     pub(crate) first_timestamp: i64,
-    /// Timestamp of its newest record, ms since 1970.
+    /// Timestamp of the segment's newest record, ms since 1970.
     pub(crate) newest: i64,
 }
 

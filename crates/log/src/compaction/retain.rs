@@ -24,10 +24,9 @@ pub(crate) struct RetentionRules<'a> {
 /// What the preceding batches say about a batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct BatchContext {
-    /// Whether it is data of an aborted transaction, or a marker whose transaction has no data
-    /// left.
+    /// Whether the batch is data of an aborted transaction, or a marker whose transaction has no data left.
     pub(crate) is_obsolete: bool,
-    /// Whether it is the last batch of the merged segment. At least its header is kept, so that the
+    /// Whether this is the last batch of the merged segment. At least its header is kept, so that the
     /// segment still shows where it ends.
     pub(crate) ends_group: bool,
 }
@@ -55,7 +54,8 @@ impl RetentionRules<'_> {
         if header.base_offset >= self.keys_end && !context.is_obsolete {
             return Ok(Retained::All);
         }
-        let (mut retained, mut has_tombstone) = (Vec::new(), false);
+        let mut retained = Vec::new();
+        let mut has_tombstone = false;
         if !drop_all {
             for record in batch.records() {
                 // The CRC is right, so the client sent this malformed record. `read_keys` could not
@@ -68,11 +68,13 @@ impl RetentionRules<'_> {
             }
         }
         if retained.is_empty() {
-            return Ok(match self.keeps_header(batch) || context.ends_group {
-                false => Retained::Nothing,
-                true if header.record_count == 0 => Retained::All,
-                true => Retained::Part(empty_batch(header)),
-            });
+            if !self.keeps_header(batch) && !context.ends_group {
+                return Ok(Retained::Nothing);
+            }
+            if header.record_count == 0 {
+                return Ok(Retained::All);
+            }
+            return Ok(Retained::Part(empty_batch(header)));
         }
         let starts_horizon = (has_tombstone || (is_marker && context.is_obsolete)) && !header.has_delete_horizon();
         if retained.len() == header.record_count as usize && !starts_horizon {
@@ -98,11 +100,13 @@ impl RetentionRules<'_> {
     fn keeps_header(&self, batch: &RecordBatch) -> bool {
         let header = batch.header();
         let Some(last) = self.last_batches.get(&header.producer_id) else { return false };
-        match last.data.is_empty() {
-            _ if !header.has_producer_id() => false,
-            false => last.data.contains(&header.last_offset()),
-            true => header.is_control() && header.producer_epoch == last.epoch,
+        if !header.has_producer_id() {
+            return false;
         }
+        if last.data.is_empty() {
+            return header.is_control() && header.producer_epoch == last.epoch;
+        }
+        last.data.contains(&header.last_offset())
     }
 }
 

@@ -26,7 +26,7 @@ struct AbortedUnderWay {
 /// What compaction may do with a transaction marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct MarkerStatus {
-    /// Whether its transaction has no data left, so that it can be removed after
+    /// Whether the marker's transaction has no data left, so that the marker can be removed after
     /// `delete.retention.ms`.
     pub(crate) is_obsolete: bool,
     /// The transaction, if it was aborted and has to stay in the index.

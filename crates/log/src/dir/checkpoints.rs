@@ -21,7 +21,8 @@ const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 const COMPACTED_OFFSETS: &str = "cleaner-offset-checkpoint";
 const ALL: [&str; 4] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS];
-/// The offset that follows is negative, because release 0.2.0 preserves positive recovery points.
+/// Starts the checksum entry. The checksum is stored as a negative offset, because release 0.2.0 would
+/// preserve an entry with a positive recovery point.
 const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
 fn checksum_line(lines: &[impl AsRef<str>]) -> String {
@@ -63,7 +64,7 @@ fn parse_offsets(path: &Path, bytes: &[u8]) -> Result<BTreeMap<TopicPartition, O
 /// Reading a missing or corrupt file returns an empty map, because the logs have all that is needed
 /// to write it again. Writing replaces the whole file durably.
 impl LogDirectory {
-    /// Whether all files exist and are intact.
+    /// Whether all checkpoint files exist and are intact.
     ///
     /// # Errors
     /// Storage.
@@ -126,7 +127,7 @@ impl LogDirectory {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }
 
-    /// Removes partitions from all four files. The other lines are copied without being parsed.
+    /// Removes partitions from all four checkpoint files. The other lines are copied without being parsed.
     pub(super) fn forget_offsets(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
         let names: BTreeSet<String> = partitions.iter().map(|at| format!("{} {}", at.topic, at.partition)).collect();

@@ -9,7 +9,7 @@ const NAME: &str = ".kafka_cleanshutdown";
 /// The marker file of a directory in which all logs were closed (KIP-966).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CleanShutdown {
-    /// The epoch of the broker that closed them; `BrokerEpoch::NONE` if the file does not say.
+    /// The epoch of the broker that closed the logs; `BrokerEpoch::NONE` if the file does not say.
     pub broker_epoch: BrokerEpoch,
 }
 

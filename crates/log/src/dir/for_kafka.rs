@@ -17,8 +17,8 @@ use crate::log::base_offset_of;
 use crate::producer::without_trailer;
 use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 
-/// Where stray replicas are kept. Kafka does not start if a log directory has a folder whose name
-/// it cannot parse, and loads all others, except for those of its metadata topic.
+/// The subdirectory for stray replicas. Kafka fails at startup on a subdirectory whose name it cannot
+/// parse, and loads every other subdirectory except those of its metadata topic.
 const STRAYS: &str = "__cluster_metadata-1.strays-future";
 /// How many logs are synced together. Each has a file open meanwhile.
 const TOGETHER: usize = 64;
@@ -38,7 +38,7 @@ impl LogDirectory {
         let kept = self.remove_all_retired()?;
         self.set_strays_aside(&kept)?;
         self.hide_strays()?;
-        // A later takeover begins another history of the metadata.
+        // The stored metadata position would be wrong after a later takeover, which starts a new metadata log.
         let position = self.path.join(super::POSITION_FILE);
         remove_if_there(&*self.fs, &position)?;
         remove_if_there(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
@@ -46,8 +46,8 @@ impl LogDirectory {
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }
 
-    /// Kafka's cleaner leaves gaps between segments and keeps the snapshots there. At a later
-    /// takeover, a gap before a snapshot of ours would count as a lost segment.
+    /// Removes our trailer from a replica's producer snapshots. Kafka's cleaner leaves gaps between segments and keeps
+    /// the snapshots, and a later takeover would treat a gap before a snapshot with a trailer as a lost segment.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {
@@ -59,8 +59,8 @@ impl LogDirectory {
         Ok(self.fs.sync_directory(replica).context("sync", replica)?)
     }
 
-    /// Kafka 3.3 does not start with a replica that has no topic id. Such a replica has never been
-    /// flushed, or its file is damaged.
+    /// Deletes replicas without a topic id, or makes them strays if they have records, because Kafka 3.3 fails
+    /// on them at startup. Such a replica was never flushed, or its `partition.metadata` is corrupt.
     fn clear_replicas_without_id(&self) -> Result<(), DirectoryError> {
         let mut unused: Vec<PathBuf> = Vec::new();
         let mut strays = Vec::new();
@@ -76,17 +76,18 @@ impl LogDirectory {
         Ok([self.future_partitions()?, self.partitions()?].concat())
     }
 
-    /// Kafka before 3.6 cannot parse the name of a stray replica, and later releases fail on a
-    /// damaged one.
+    /// Moves stray replicas to where Kafka ignores them. Kafka before 3.6 cannot parse their names, and
+    /// later releases fail on a corrupt stray.
     fn hide_strays(&self) -> Result<(), DirectoryError> {
         let hidden = self.path.join(STRAYS);
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
         for stray in entries.iter().filter(|entry| entry.is_directory && entry.name.ends_with(STRAY_SUFFIX)) {
             self.fs.create_directories(&hidden).context("create", &hidden)?;
             self.sync_names()?;
-            // A numbered folder for each, because an earlier stray may have had the same name.
+            // Each stray gets a numbered parent directory, because an earlier stray may have had the same name.
             let number = self.fs.list(&hidden).context("list", &hidden)?.len();
-            let (from, above) = (self.path.join(&stray.name), hidden.join(number.to_string()));
+            let from = self.path.join(&stray.name);
+            let above = hidden.join(number.to_string());
             self.fs.create_directories(&above).context("create", &above)?;
             self.fs.sync_directory(&hidden).context("sync", &hidden)?;
             self.fs.rename(&from, &above.join(&stray.name)).context("rename", &from)?;
@@ -104,8 +105,10 @@ impl LogDirectory {
         };
         // The topics' own limits are unknown here, and no producer may be forgotten.
         let config = Arc::new(LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() });
-        let (mut recovery_points, mut log_starts) = (self.read_recovery_points()?, self.read_log_start_offsets()?);
-        let (mut high_watermarks, mut compacted) = (self.read_high_watermarks()?, self.read_compacted_offsets()?);
+        let mut recovery_points = self.read_recovery_points()?;
+        let mut log_starts = self.read_log_start_offsets()?;
+        let mut high_watermarks = self.read_high_watermarks()?;
+        let mut compacted = self.read_compacted_offsets()?;
         let mut logs = Vec::new();
         for group in self.replicas_and_copies()?.chunks(TOGETHER) {
             let first = logs.len();

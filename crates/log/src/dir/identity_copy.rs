@@ -37,12 +37,13 @@ fn quoted(word: &str) -> String {
 }
 
 impl MetaProperties {
-    /// Updates the copy. It is not synced, because a torn copy is only written again.
+    /// Updates the copy of `meta.properties` without an fsync, because a torn copy is simply written again.
     ///
     /// # Errors
     /// Storage.
     pub fn write_copy(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
-        let (path, text) = (directory.join(NAME), self.to_text());
+        let path = directory.join(NAME);
+        let text = self.to_text();
         let content = format!("{}\n{text}", checksum_of(&text)).into_bytes();
         if read_small(fs, &path)?.as_ref() == Some(&content) {
             return Ok(());

@@ -1,9 +1,8 @@
 //! Replicas of deleted topics that can be undeleted.
 //!
-//! A directory's name has all that the checkpoint files knew about it, so one rename keeps a
-//! replica, also on a full disk. The name has the form of a deleted replica's: Kafka and earlier
-//! releases remove such a directory, and so does everything here that removes all retired
-//! partitions.
+//! The directory name of a kept replica holds its checkpointed offsets, so keeping a replica takes one
+//! rename and works on a full disk. The name has the form of a deleted replica's, so Kafka and earlier
+//! releases remove the directory, and `retired_partitions` lists it.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +14,7 @@ use crate::error::IoContext;
 
 const PREFIX: &str = "kept_";
 
-/// A replica that was closed and synced.
+/// A replica of a deleted topic, closed, synced and kept so that the topic can be undeleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeptPartition {
     pub at: TopicIdPartition,
@@ -32,7 +31,7 @@ impl KeptPartition {
         format!("{PREFIX}{id:032x}-{}.{}_{start}_{high_watermark}_{end}{DELETE_SUFFIX}", at.partition, deleted_at.0)
     }
 
-    /// What a folder's name says, if it is that of a kept replica.
+    /// Parses a directory name. `None` if the directory is not a kept replica.
     pub fn of_path(path: &Path) -> Option<KeptPartition> {
         let name = path.file_name()?.to_str()?.strip_prefix(PREFIX)?.strip_suffix(DELETE_SUFFIX)?;
         let (partition, numbers) = name.split_once('.')?;
@@ -50,7 +49,7 @@ impl LogDirectory {
         self.path.join(kept.name())
     }
 
-    /// Renames the folders of these partitions durably, and removes them from the checkpoint files.
+    /// Renames the directories of these partitions durably, and removes them from the checkpoint files.
     /// [`retired_partitions`](LogDirectory::retired_partitions) lists them from then on.
     pub fn keep_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         for (name, kept) in partitions {
@@ -58,12 +57,12 @@ impl LogDirectory {
             self.fs.rename(&path, &self.kept_path(kept)).context("rename", &path)?;
         }
         self.sync_names()?;
-        // Not before: a folder that keeps its name through a crash needs its log start offset.
+        // The offsets are removed last, because a replica whose rename is lost in a crash needs its log start offset.
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
     }
 
-    /// Gives kept partitions these names durably. Their log start offsets are checkpointed first, so
-    /// that no crash brings deleted records back.
+    /// Durably renames kept partitions to live partitions with these names. Their log start offsets are
+    /// checkpointed first, so that no crash brings deleted records back.
     pub fn revive_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         // A crash may have left the offsets of another topic with the same name.
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;
@@ -82,8 +81,8 @@ impl LogDirectory {
         self.sync_names()
     }
 
-    /// Makes ordinary retired partitions of kept ones, durably, so that a crash while their files are
-    /// removed does not leave a part that looks whole. Returns the new paths of those that exist.
+    /// Durably renames kept partitions to ordinary deleted partitions, so that a crash during their removal cannot
+    /// leave a partial replica that looks complete. Returns the new paths, skipping partitions that do not exist.
     pub fn give_up_partitions(&self, partitions: &[KeptPartition]) -> Result<Vec<PathBuf>, DirectoryError> {
         let mut retired = Vec::with_capacity(partitions.len());
         for kept in partitions {
@@ -99,8 +98,8 @@ impl LogDirectory {
         Ok(retired)
     }
 
-    /// Removes all deleted partitions at once, except for the kept ones, whose paths it returns. Only
-    /// current metadata can tell whether their topics have been undeleted.
+    /// Removes all deleted partitions immediately, except for the kept ones, whose paths it returns.
+    /// Only current metadata can tell whether their topics have been undeleted.
     pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let (kept, retired): (Vec<_>, Vec<_>) =
             self.retired_partitions()?.into_iter().partition(|path| KeptPartition::of_path(path).is_some());

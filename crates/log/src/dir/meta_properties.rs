@@ -11,8 +11,8 @@ use crate::meta_file::{NAME, without_mark, write_identity};
 /// A key of our own in Kafka's file. Kafka preserves keys that it does not know.
 const JOINED: &str = "raftsman.joined";
 
-/// The side to which a directory has passed, or is passing. Both are written as a version that Kafka
-/// and older releases refuse. They quote it, so it says what to do.
+/// The direction of a directory's handover between Kafka and Raftsman. It is stored as a `version` that Kafka
+/// and older releases reject. Their error message quotes the version, so the version includes instructions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Handover {
     /// Raftsman has claimed the directory from Kafka.
@@ -104,10 +104,10 @@ impl LogDirectory {
     }
 }
 
-/// Version 0 comes from ZooKeeper-based Kafka and has `broker.id`, in the oldest releases nothing
-/// else. Version 1 has `node.id`. Like Kafka, this accepts neither key in place of the other. A
-/// version 1 file without a cluster id and a directory id is rejected: it would otherwise be taken
-/// for that of a node that has not joined a cluster yet.
+/// Parses `meta.properties`. Version 0 comes from ZooKeeper-based Kafka and has `broker.id`, in the
+/// oldest releases nothing else. Version 1 has `node.id`. Like Kafka, this accepts neither key in place
+/// of the other. A version 1 file without a cluster id and a directory id is rejected: it would
+/// otherwise be taken for that of a node that has not joined a cluster yet.
 pub(super) fn parse(text: &str) -> Result<MetaProperties, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
     let mut fields = Vec::new();

@@ -77,7 +77,7 @@ impl From<StorageError> for DirectoryError {
 pub struct LogDirectory {
     fs: Arc<dyn FileSystem>,
     path: PathBuf,
-    /// Makes reading, changing and writing a checkpoint file one step.
+    /// Serializes read-modify-write cycles on the checkpoint files.
     checkpoints: Mutex<()>,
     /// A handle for each thread that syncs the volume, because a handle reports a failure only once.
     volumes: [Mutex<Arc<dyn Volume>>; 2],

@@ -33,7 +33,7 @@ impl LogDirectory {
         self.partitions_named(partition_of)
     }
 
-    /// The copies that were being made here of partitions in other log directories, ordered by name.
+    /// The future replicas, ordered by name: copies of partitions that were moving here from another log directory.
     pub fn future_partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
         self.partitions_named(|entry| future_of(&entry.name).filter(|_| entry.may_be_directory()))
     }
@@ -108,10 +108,10 @@ impl LogDirectory {
         Ok(self.fs.sync_directory(&self.path).context("sync", &self.path)?)
     }
 
-    /// Renames the directories of deleted partitions to `<topic>-<partition>.<id>-delete` durably,
-    /// and removes the partitions from the checkpoint files. Their logs must be closed or dropped.
-    /// Returns the new paths, for [`remove_retired`](LogDirectory::remove_retired). Each call reads
-    /// and writes the checkpoint files, so pass all partitions at once.
+    /// Renames the directories of deleted partitions to `<topic>-<partition>.<id>-delete` durably, and
+    /// removes the partitions from the checkpoint files. Their logs must be closed or dropped. Returns
+    /// the new paths, for [`remove_retired`](LogDirectory::remove_retired). Each call reads and writes
+    /// the checkpoint files, so pass all partitions in one call.
     pub fn retire_partitions(&self, directories: &[PathBuf]) -> Result<Vec<PathBuf>, DirectoryError> {
         self.set_aside(directories, DELETE_SUFFIX)
     }
@@ -143,8 +143,8 @@ impl LogDirectory {
 
     pub(super) fn forget_offsets_if_there_is_space(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         match self.forget_offsets(partitions) {
-            // The next checkpoint leaves the lines out. Until then the note in a new log's directory
-            // overrules them.
+            // The next checkpoint omits these partitions. Until then, a new log's `recovery-point-cap`
+            // overrides the stale entries.
             Err(error) if error.is_out_of_space() => {
                 tracing::debug!("cannot remove the checkpointed offsets of partitions yet: {error}")
             }
@@ -153,8 +153,8 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// A path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id. It only
-    /// has to differ from those of existing directories.
+    /// A path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id, but the id
+    /// only has to differ from those of existing directories.
     pub(super) fn free_path(&self, name: &str, topic_id: TopicId, suffix: &str) -> Result<PathBuf, DirectoryError> {
         let mut unique = u128::from_be_bytes(topic_id.0.0);
         loop {

@@ -7,11 +7,10 @@ use crate::atomic_file::{read_small, write_atomically, write_renamed};
 use crate::error::StorageError;
 use crate::fs::FileSystem;
 
-/// The name of the file in a log directory.
 pub const POSITION_FILE: &str = "raftsman-metadata-position";
 const COPY: &str = "raftsman-metadata-position-copy";
 
-/// Reads the file, if the directory has one.
+/// Reads the metadata position file, if the directory has one.
 ///
 /// # Errors
 /// Storage.
@@ -19,7 +18,7 @@ pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
     read_small(fs, &directory.join(POSITION_FILE))
 }
 
-/// Reads the copy, which replaces a corrupt file. After a power cut it may be older, or torn.
+/// Reads the backup copy, for use when the position file is corrupt. After a power cut the copy may be stale or torn.
 ///
 /// # Errors
 /// Storage.
@@ -27,7 +26,7 @@ pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
     read_small(fs, &directory.join(COPY))
 }
 
-/// Replaces the file atomically and durably, and its copy.
+/// Replaces the position file atomically and durably. Also replaces its backup copy, without an fsync.
 ///
 /// # Errors
 /// Storage. The previous content stays.

@@ -1,8 +1,8 @@
 //! Directories with records that a replica no longer has, kept for a while in case no other copy
 //! exists.
 //!
-//! The name of such a directory says all that is known about it. It ends like that of a stray
-//! replica, so that Kafka and earlier releases neither open nor remove it.
+//! All metadata of a quarantined directory is in its name. The name ends like a stray replica's, so
+//! that Kafka and earlier releases neither open nor remove the directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -22,7 +22,7 @@ impl LogDirectory {
     /// interrupted can be repeated.
     ///
     /// # Errors
-    /// Storage, or a journal that is damaged or out of date. The journal is kept then.
+    /// Storage, or a journal that is corrupt or out of date. The journal is kept then.
     pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
         if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
@@ -57,8 +57,8 @@ impl LogDirectory {
         Ok(replayed)
     }
 
-    /// Saves the entries that may belong to a replica whose folder has disappeared. A replica that the
-    /// broker has deleted or moved is no longer in the checkpoint file.
+    /// Saves the entries that may belong to a replica whose directory has disappeared. A replica that
+    /// the broker has deleted or moved is no longer in the checkpoint file.
     fn save_unmatched(
         &self,
         content: &JournalContent,
@@ -92,13 +92,14 @@ impl LogDirectory {
         };
         let bytes = write_all(1, false)?;
         if bytes > 0 && !self.sync_volume() {
-            // Written again, because only a handle from before a write is sure to report its failure.
+            // The entries are written again, because only a handle opened before a write is sure to report its failure.
             write_all(self.file_syncs_at_once, true)?;
         }
         Ok(bytes)
     }
 
-    /// Frees what a node would otherwise free only once its logs are open.
+    /// Frees disk space for the replay: removes deleted replicas and trims the journal files. A node
+    /// would otherwise free this space only after opening its logs.
     fn make_space(&self, content: &JournalContent) -> Result<(), DirectoryError> {
         self.remove_all_retired()?;
         Ok(content.trim_files(&*self.fs)?)

@@ -7,7 +7,7 @@ use crate::error::StorageError;
 const NAME: &str = "raftsman-scrub";
 
 impl LogDirectory {
-    /// Reads the file, if the directory has one.
+    /// Reads the scrubber's progress file, if the directory has one.
     ///
     /// # Errors
     /// Storage.
@@ -15,7 +15,7 @@ impl LogDirectory {
         read_small(&*self.fs, &self.path.join(NAME))
     }
 
-    /// Replaces the file atomically and durably.
+    /// Replaces the scrubber's progress file atomically and durably.
     ///
     /// # Errors
     /// Storage. The previous content stays.

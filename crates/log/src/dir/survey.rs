@@ -19,7 +19,7 @@ use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
 
-/// What the small files in a replica's directory say.
+/// A replica as described by its directory name, `partition.metadata` and `leader-epoch-checkpoint`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SurveyedReplica {
     pub path: PathBuf,
@@ -59,7 +59,7 @@ pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
 /// What the conversion of messages from before Kafka 0.11 would do to some replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConversionForecast {
-    /// The size of the segments that begin with such a message.
+    /// The size of the segments that begin with a legacy message.
     pub bytes: u64,
     /// One sentence for each segment that cannot be converted.
     pub problems: Vec<String>,
@@ -91,19 +91,20 @@ impl ConversionForecast {
             if let Scanned::Bad(error) = scanner.header()? {
                 bad_end = Some(format!("{} is corrupt at position {}: {error}", path.display(), scanner.position()));
             }
-            (self.bytes, self.largest_segment) = (self.bytes + length, self.largest_segment.max(length));
+            self.bytes += length;
+            self.largest_segment = self.largest_segment.max(length);
             Ok(())
         })
     }
 
-    /// The free space that it takes. A segment is on the disk twice while it is converted.
+    /// The free disk space that the conversion needs. A segment is on the disk twice while it is converted.
     pub fn needed_bytes(&self) -> u64 {
         if self.bytes == 0 { 0 } else { self.growth + self.largest_segment + CONVERSION_RESERVE_BYTES }
     }
 }
 
-/// Calls `visit` with key and value of every record of a replica, including aborted ones and
-/// without control records. A segment ends at its first incomplete or damaged batch.
+/// Calls `visit` with key and value of every record of a replica, including aborted ones and without
+/// control records. A segment ends at its first incomplete or corrupt batch.
 ///
 /// # Errors
 /// `InvalidData` for a batch with a valid CRC whose records cannot be read, or storage.

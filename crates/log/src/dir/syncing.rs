@@ -8,9 +8,8 @@ use std::thread;
 use super::LogDirectory;
 use crate::flush::FlushTicket;
 
-/// Up to this many dirty logs are synced file by file, because a sync of the whole volume also
-/// waits for the writes of other programs. With more logs it is faster nevertheless (figures in
-/// `docs/performance.md`).
+/// Up to this many dirty logs are synced file by file, because a sync of the whole volume also waits for the writes of
+/// other programs. With more logs a volume sync is faster nevertheless (figures in `docs/performance.md`).
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
@@ -39,9 +38,8 @@ impl LogDirectory {
         }
     }
 
-    /// Starts the syncs whose outcome [`FlushTicket::sync`] of each ticket then returns. A few
-    /// tickets are only written and started; many are carried out completely. Calls `on_progress`
-    /// after each step, from any thread.
+    /// Starts syncing the tickets; [`FlushTicket::sync`] later returns each outcome. For a few tickets this only starts
+    /// the write-back, while many tickets are synced completely. Calls `on_progress` after each step, from any thread.
     pub fn begin_syncs(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         match tickets.len() {
             // A single sync has nothing to run in parallel with.
@@ -51,8 +49,7 @@ impl LogDirectory {
         }
     }
 
-    /// Carries out the tickets of many logs in this directory. Pass each one to
-    /// `Log::complete_flush` afterwards.
+    /// Syncs the tickets of many logs in this directory. Pass each one to `Log::complete_flush` afterwards.
     ///
     /// # Errors
     /// The error of the first ticket that failed. Each ticket also has an outcome of its own.
@@ -61,8 +58,8 @@ impl LogDirectory {
         tickets.iter().try_for_each(|ticket| ticket.sync())
     }
 
-    /// Syncs the volume once for all tickets, or else each log's files. These were opened before the
-    /// writes, so their own handles report every write-back that failed.
+    /// Syncs the volume once for all tickets, or else each log's files. The files were opened before
+    /// the writes, so their own handles report every write-back that failed.
     fn sync_together(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         let written: Vec<&FlushTicket> = tickets.iter().copied().filter(|ticket| ticket.write_out()).collect();
         if written.is_empty() {
@@ -95,7 +92,7 @@ pub(super) fn in_parallel<T: Sync>(items: &[T], threads: usize, work: impl Fn(&T
         let helper = || thread::Builder::new().name("flusher".to_owned()).spawn_scoped(scope, take_turns);
         for _ in 1..threads.min(items.len()) {
             if helper().is_err() {
-                // Fewer threads only take longer.
+                // If no more threads can be spawned, the existing threads do all the work.
                 break;
             }
         }

@@ -9,7 +9,7 @@ use rustix::io::Errno;
 type FlaggedWrite = dyn Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync;
 
 /// Writes the files of one log directory without filling the page cache, if kernel and file system
-/// support `RWF_DONTCACHE`. After the first refusal the flag is not used in this directory again.
+/// support `RWF_DONTCACHE`. After the first rejection the flag is not used in this directory again.
 /// Other directories may be on another file system and find out for themselves.
 pub(super) struct DontCache {
     works: AtomicBool,
@@ -29,7 +29,7 @@ impl DontCache {
         DontCache { works: AtomicBool::new(true), write: Box::new(write) }
     }
 
-    /// Whether the flag is usable: it has not been refused so far.
+    /// Whether the flag is usable: it has not been rejected so far.
     pub(super) fn works(&self) -> bool {
         self.works.load(Ordering::Relaxed)
     }

@@ -19,7 +19,8 @@ pub struct IoThreads {
     is_enabled: AtomicBool,
     is_abandoned: AtomicBool,
     idle: Mutex<Vec<Sender<Job>>>,
-    /// Counted in check intervals, so that a pause of the whole process adds at most one.
+    /// How long each caller has waited. Counted in check intervals, so that a pause of the whole
+    /// process adds at most one.
     waits: Mutex<HashMap<ThreadId, Duration>>,
 }
 
@@ -43,7 +44,7 @@ fn start_thread() -> io::Result<Sender<Job>> {
 }
 
 impl IoThreads {
-    /// Until this is called, calls run on the caller's thread, which keeps startup fast.
+    /// Enables the I/O threads. Until then, calls run on the caller's thread, which keeps startup fast.
     pub fn enable(&self) {
         self.is_enabled.store(true, Ordering::Release);
     }

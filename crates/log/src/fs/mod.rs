@@ -49,8 +49,8 @@ pub enum OpenMode {
     Create,
     /// Read and write; created if missing, otherwise emptied.
     Truncate,
-    /// Like `Create`, for whole blocks of 4 KiB from memory that is aligned to them. They bypass the
-    /// page cache where the file system allows it.
+    /// Like `Create`, with direct I/O where the file system allows it. Writes must be whole 4 KiB
+    /// blocks from aligned memory.
     Direct,
 }
 

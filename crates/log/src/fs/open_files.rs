@@ -49,10 +49,9 @@ struct OpenSlots {
 struct FileSlot {
     /// Notified when the file is closed.
     files: Option<Arc<OpenFiles>>,
-    /// In [`OpenFiles::ticks`].
+    /// The value of [`OpenFiles::ticks`] at the file's last use.
     last_used: AtomicU64,
-    /// The first part of its key in `by_use`, 0 if it is not there. Changed only with that map
-    /// locked.
+    /// The first part of the slot's key in `by_use`, 0 if it is not there. Changed only with that map locked.
     held_since: AtomicU64,
     id: AtomicU64,
     /// Whether there are writes that no flush has synced.
@@ -100,8 +99,7 @@ impl OpenFiles {
         self.unsynced.load(Ordering::Relaxed) > self.limit / 2
     }
 
-    /// Closes something to make room for opening another file. Returns false if nothing can be
-    /// closed.
+    /// Frees a file descriptor by closing a spare handle or an idle file. Returns false if nothing can be closed.
     pub(crate) fn free_one(&self) -> bool {
         let spare = self.spares().pop();
         spare.is_some() || self.close_one()
@@ -176,7 +174,7 @@ impl OpenFiles {
     }
 
     fn held(&self) -> MutexGuard<'_, OpenSlots> {
-        // The map is consistent between any two statements.
+        // Poisoning is harmless: the map is consistent between any two statements.
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -198,7 +196,7 @@ impl FileSlot {
     }
 
     fn lock(&self) -> MutexGuard<'_, FileState> {
-        // The fields are set only after the operation that they describe.
+        // Poisoning is harmless: the fields are set only after the operation that they describe.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -296,7 +294,7 @@ impl SegmentFile {
         self.slot.get().is_some_and(|slot| slot.is_unsynced.load(Ordering::Relaxed))
     }
 
-    /// Call this before writing, while holding the file.
+    /// Marks the file as unsynced. Call this before writing, while holding the file.
     pub(crate) fn written(&self) {
         if let Some(slot) = self.slot.get() {
             slot.note_unsynced(true);

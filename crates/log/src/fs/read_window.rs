@@ -21,11 +21,12 @@ impl ReadWindow {
             let length = file.metadata()?.len().clamp(1, WINDOW_BYTES as u64) as usize;
             self.memory = vec![0; length.next_multiple_of(ALIGNMENT) + ALIGNMENT];
         }
-        let (padding, capacity) =
-            (self.memory.as_ptr().addr().wrapping_neg() % ALIGNMENT, self.memory.len() - ALIGNMENT);
+        let padding = self.memory.as_ptr().addr().wrapping_neg() % ALIGNMENT;
+        let capacity = self.memory.len() - ALIGNMENT;
         let window = &mut self.memory[padding..padding + capacity];
         if !(self.position..self.position + self.length as u64).contains(&offset) {
-            (self.position, self.length) = (offset - offset % ALIGNMENT as u64, 0);
+            self.position = offset - offset % ALIGNMENT as u64;
+            self.length = 0;
             self.length = loop {
                 match file.read_at(window, self.position) {
                     Err(error) if error.kind() == ErrorKind::Interrupted => {}

@@ -111,7 +111,7 @@ impl FileSystem for RealFs {
             let Ok(name) = entry.file_name().into_string() else { continue };
             let metadata = match entry.metadata() {
                 Ok(metadata) => metadata,
-                // Removed after the directory was listed.
+                // The entry was removed after the directory was listed.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 Err(error) => return Err(error),
             };
@@ -199,7 +199,8 @@ impl RealFile {
             true => total - ((offset + total as u64) % PAGE_BYTES) as usize,
             false => 0,
         };
-        let (caches, mut written) = (self.caches_writes.load(Ordering::Relaxed), 0);
+        let caches = self.caches_writes.load(Ordering::Relaxed);
+        let mut written = 0;
         while written < total {
             let dont_cache = !caches && written < whole_pages;
             let upto = if dont_cache { whole_pages } else { total };
@@ -216,7 +217,8 @@ impl RealFile {
             }
         }
         if caches && whole_pages > 0 {
-            // Otherwise the next fsync could find gigabytes to write, and the disk would count as stalled.
+            // Start the write-back now. Otherwise the next fsync could find gigabytes to write, and the
+            // disk would count as stalled.
             self.platform.begin_write_back(&self.file, offset, whole_pages as u64);
         }
         Ok(())
@@ -241,7 +243,7 @@ impl File for RealFile {
         if let Some(window) = self.window.get() {
             let mut read = || window.lock().unwrap_or_else(PoisonError::into_inner).read_at(&self.file, buffer, offset);
             return match read() {
-                // The file system needs another alignment.
+                // The file system needs a different alignment, so retry without direct I/O.
                 Err(error)
                     if error.kind() == ErrorKind::InvalidInput && self.platform.set_direct(&self.file, false) =>
                 {
@@ -282,7 +284,7 @@ impl File for RealFile {
             return self.write_slices(&mut [IoSlice::new(bytes)], offset);
         }
         match self.file.write_all_at(bytes, offset) {
-            // The file system needs another alignment.
+            // The file system needs a different alignment, so retry without direct I/O.
             Err(error) if error.kind() == ErrorKind::InvalidInput && self.platform.set_direct(&self.file, false) => {
                 self.file.write_all_at(bytes, offset)
             }
@@ -387,7 +389,7 @@ mod tests {
     fn a_late_rejection_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a");
-        // A third is written before the file system starts to refuse the flag.
+        // A third is written before the file system starts to reject the flag.
         let calls = AtomicUsize::new(0);
         let (fs, asked) = with(move |file, slices, offset| match calls.fetch_add(1, Ordering::Relaxed) {
             0 => rustix::io::pwrite(file, &slices[0][..LARGE / 3], offset),

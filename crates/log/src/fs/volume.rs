@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock};
 use super::Volume;
 use super::platform::{Platform, VolumeSync};
 
-/// About as fast as one `syncfs` once the write-back of all files has started
-/// (`docs/performance.md`).
+/// This many parallel fsyncs are about as fast as one `syncfs` once the write-back of all files has
+/// started (`docs/performance.md`).
 const FILE_SYNCS_AT_ONCE: usize = 4;
 
 /// Notices that symbolic links or mounts spread a log directory over several volumes. A sync of the

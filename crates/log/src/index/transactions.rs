@@ -22,7 +22,7 @@ const BLOCK_ENTRIES: usize = 512;
 pub struct AbortedTransaction {
     pub producer_id: ProducerId,
     pub first_offset: Offset,
-    /// The offset of its transaction marker.
+    /// The offset of the abort marker.
     pub last_offset: Offset,
     /// The log's last stable offset right after the marker was appended. Later entries have no
     /// transaction that begins below it.
@@ -86,7 +86,7 @@ pub(crate) struct TransactionIndex {
 /// entry would show aborted records to consumers, or make compaction remove committed ones.
 #[derive(Debug, Clone, Copy, Default)]
 struct Block {
-    /// The marker of the last entry.
+    /// The offset of the abort marker of the block's last entry.
     last_offset: Offset,
     checksum: u32,
 }
@@ -119,7 +119,7 @@ impl TransactionIndex {
         storage.directory.join(format!("{base_offset:020}.txnindex"))
     }
 
-    /// Loads a segment's index. `None` if the file is damaged and has to be rebuilt.
+    /// Loads a segment's index. `None` if the file is corrupt and has to be rebuilt.
     pub(crate) fn load(storage: &LogStorage, base_offset: Offset) -> Result<Option<TransactionIndex>, StorageError> {
         let path = TransactionIndex::path(storage, base_offset);
         let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
@@ -189,8 +189,8 @@ impl TransactionIndex {
         all.map(|_| entries)
     }
 
-    /// Visits the entries whose markers are at or after `from`, until `visit` breaks. It searches for
-    /// the first one, so a fetch does not cost as much as all transactions in the segment.
+    /// Visits the entries whose markers are at or after `from`, until `visit` breaks. A binary search
+    /// finds the first entry, so a fetch does not read all transactions of the segment.
     pub(crate) fn visit_from(
         &self,
         storage: &LogStorage,

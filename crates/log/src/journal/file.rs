@@ -52,13 +52,13 @@ impl Generation {
 pub(super) struct JournalFile {
     pub(super) generation: Generation,
     pub(super) path: PathBuf,
-    /// Blocks up to here exist, so writing them changes nothing else on the disk.
+    /// The preallocated size. Writes below it change no file system metadata.
     pub(super) capacity: u64,
     file: Arc<dyn File>,
 }
 
 impl JournalFile {
-    /// The caller has to sync the directory.
+    /// Creates an empty journal file. The caller has to sync the directory.
     pub(super) fn create(
         fs: &dyn FileSystem,
         directory: &Path,
@@ -98,7 +98,8 @@ impl JournalFile {
     ) -> Result<(), StorageError> {
         let path = generation.path(directory);
         fs.rename(&self.path, &path).context("rename", &self.path)?;
-        (self.generation, self.path) = (generation, path);
+        self.generation = generation;
+        self.path = path;
         fs.sync_directory(directory).context("sync", directory)
     }
 }

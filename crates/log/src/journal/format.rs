@@ -15,7 +15,7 @@ use bytes::{Buf, BufMut, Bytes};
 use raftsman_records::{Chunks, crc32c};
 use raftsman_types::{Offset, TopicId, TopicIdPartition, Uuid};
 
-/// Frames are aligned to this, so that a torn write cannot damage an earlier frame.
+/// Frames are aligned to this, so that a torn write cannot corrupt an earlier frame.
 pub(super) const BLOCK_BYTES: usize = 4096;
 const FRAME_HEADER_BYTES: usize = 16;
 const ENTRY_HEADER_BYTES: usize = 29;
@@ -27,7 +27,7 @@ const FORGET: u8 = 2;
 pub(super) enum Entry {
     /// The segment with this base offset has these bytes at this position.
     Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks },
-    /// Earlier entries for segments that begin below this offset do not count.
+    /// Revokes the partition's earlier entries for segments that begin below this offset.
     Forget { at: TopicIdPartition, below: Offset },
 }
 
@@ -62,7 +62,8 @@ impl Entry {
         let offset = bytes.try_get_i64().ok()?;
         match kind {
             WRITE => {
-                let (position, length) = (bytes.try_get_u64().ok()?, bytes.try_get_u32().ok()? as usize);
+                let position = bytes.try_get_u64().ok()?;
+                let length = bytes.try_get_u32().ok()? as usize;
                 let batches = (length <= bytes.len()).then(|| bytes.split_to(length))?;
                 Some(Entry::Write { at, base_offset: offset, position, chunks: [batches].into() })
             }
@@ -98,10 +99,11 @@ pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
 /// earlier use of the file.
 ///
 /// # Errors
-/// The position of a damaged frame. A frame is written only after the one before it is durable, so
-/// a bad frame before a good one is not torn.
+/// The position of a corrupt frame. A frame is written only after the one before it is durable, so a
+/// bad frame before a good one is not torn.
 pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize), usize> {
-    let (mut entries, mut position) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut position = 0;
     while let Some(mut body) = frame_at(salt, file, position) {
         let next = position + frame_bytes(body.len());
         while !body.is_empty() {
@@ -115,7 +117,9 @@ pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize)
 
 fn frame_at(salt: u64, file: &Bytes, position: usize) -> Option<Bytes> {
     let mut header = file.get(position..position + FRAME_HEADER_BYTES)?;
-    let (found, length, crc) = (header.get_u64(), header.get_u32() as usize, header.get_u32());
+    let found = header.get_u64();
+    let length = header.get_u32() as usize;
+    let crc = header.get_u32();
     let body = file[position + FRAME_HEADER_BYTES..].get(..length)?;
     (found == salt && crc32c(body) == crc).then(|| file.slice_ref(body))
 }

@@ -29,11 +29,11 @@ use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::FileSystem;
 use crate::meta_file::set_journal_mark;
 
-/// The size of each file at first. A node that writes little never needs more.
+/// The initial size of each journal file. A node that writes little never needs more.
 const FIRST_FILE_BYTES: u64 = 1 << 20;
 /// A smaller file would be full with every flush.
 const MIN_FILE_BYTES: u64 = 32 << 10;
-/// The factor by which the files grow when one gets crowded.
+/// The factor by which the files grow when the active file is nearly full.
 const GROWTH: u64 = 8;
 /// A file is created or grows only if this many times its size is free.
 const FREE_SPACE_FACTOR: u64 = 16;
@@ -47,7 +47,7 @@ pub struct Journal {
     other: Mutex<Option<OtherFile>>,
     /// Held during a write.
     writer: Mutex<Writer>,
-    /// Never held during I/O, so that a stalled disk holds up only those who write.
+    /// Never held during I/O, so that a stalled disk holds up only the threads that write.
     queue: Mutex<Queue>,
 }
 
@@ -55,7 +55,7 @@ pub struct Journal {
 #[derive(Debug)]
 struct OtherFile {
     file: JournalFile,
-    /// False while logs may still need its entries.
+    /// False while logs may still need the file's entries.
     is_free: bool,
     wanted_bytes: u64,
 }
@@ -76,11 +76,11 @@ struct Queue {
     entries: Vec<Entry>,
     /// The size of `entries` and of those that are being written.
     bytes: usize,
-    /// Copies of the writer's figures.
+    /// Copies of the writer's position and file capacity, readable without the writer's lock.
     position: u64,
     capacity: u64,
     has_rejected: bool,
-    /// Includes the entries that are not written yet.
+    /// The partitions with entries in the active file, including entries that are not written yet.
     current: Partitions,
     previous: Partitions,
 }
@@ -90,7 +90,7 @@ struct Queue {
 pub struct JournalCommit(());
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // A panic ends the process.
+    // Poisoning can be ignored, because a panic ends the process.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -100,22 +100,28 @@ impl Journal {
         Ok(!Generation::list(fs, directory)?.is_empty())
     }
 
-    /// Has no files, and refuses all entries, until the first [`Journal::turn`].
+    /// Creates a journal that has no files, and rejects all entries, until the first [`Journal::turn`].
     pub(crate) fn new(fs: Arc<dyn FileSystem>, directory: PathBuf) -> Journal {
-        let (other, writer, queue, exists) = Default::default();
-        Journal { fs, directory, exists, other, writer, queue }
+        Journal {
+            fs,
+            directory,
+            exists: AtomicBool::new(false),
+            other: Mutex::default(),
+            writer: Mutex::default(),
+            queue: Mutex::default(),
+        }
     }
 
     pub(crate) fn exists(&self) -> bool {
         self.exists.load(Ordering::Relaxed)
     }
 
-    /// Queues a segment's bytes for the next commit. Returns false if there is no room.
+    /// Queues a segment's bytes for the next commit. Returns false if the active file is full.
     pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks) -> bool {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
-        // The last part is for `forget`, so that it works on a full disk.
+        // The last sixteenth of the file is reserved for `forget`, so that `forget` works on a full disk.
         let fits = end <= queue.capacity - queue.capacity / 16;
         if fits {
             queue.push(entry);
@@ -146,7 +152,7 @@ impl Journal {
         let frame = writer.buffer.first(frame_bytes(bytes));
         encode_frame(file.generation.salt, &entries, frame);
         if let Err(error) = file.write_durably(frame, writer.position) {
-            // The next frame has them, too, and so covers what is left of this one.
+            // Requeue the entries. The next frame includes them, and so overwrites all of the failed frame.
             lock(&self.queue).entries.splice(..0, entries);
             writer.failed = (!error.is_transient()).then(|| error.clone());
             return Err(error);
@@ -182,7 +188,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Whether [`Journal::turn`] is urgent, because entries are refused or soon will be.
+    /// Whether [`Journal::turn`] is urgent, because entries are rejected or soon will be.
     pub fn is_crowded(&self) -> bool {
         lock(&self.queue).is_crowded()
     }
@@ -193,9 +199,9 @@ impl Journal {
         !queue.current.is_empty() || !queue.previous.is_empty()
     }
 
-    /// Has flushes go on in the other file, if that is free. Returns the partitions whose logs have to
-    /// be flushed to their own files before [`Journal::release`]. The first call creates the files,
-    /// if the disk has room to spare. Together they grow up to `bytes_max`.
+    /// Switches flushes to the other file, if that file is free. Returns the partitions whose logs have
+    /// to be flushed to their own files before [`Journal::release`]. The first call creates both files,
+    /// if there is enough disk space. Their total size grows up to `bytes_max`.
     ///
     /// # Errors
     /// Storage. After a transient error, call it again later.
@@ -223,12 +229,17 @@ impl Journal {
         let queue = &mut *lock(&self.queue);
         queue.previous = std::mem::take(&mut queue.current);
         queue.entries.iter().for_each(|entry| note(&mut queue.current, entry));
-        (queue.position, queue.capacity, queue.has_rejected) = (0, file.capacity, false);
-        (writer.position, writer.buffer, writer.file) = (0, AlignedBuffer::default(), Some(file));
+        queue.position = 0;
+        queue.capacity = file.capacity;
+        queue.has_rejected = false;
+        writer.position = 0;
+        writer.buffer = AlignedBuffer::default();
+        writer.file = Some(file);
     }
 
     fn create(&self, bytes: u64) -> Result<OtherFile, StorageError> {
-        let (fs, directory) = (&*self.fs, &self.directory);
+        let fs = &*self.fs;
+        let directory = &self.directory;
         if !self.has_space_for(2 * bytes)? {
             return Err(StorageError::new("create a journal in", directory, ErrorKind::StorageFull.into()));
         }
@@ -239,7 +250,8 @@ impl Journal {
             file.grow(bytes)?;
             Ok(file)
         };
-        let (first, second) = (create(0)?, create(1)?);
+        let first = create(0)?;
+        let second = create(1)?;
         fs.sync_directory(directory).context("sync", directory)?;
         set_journal_mark(fs, directory, true)?;
         self.write_to(&mut lock(&self.writer), first);
@@ -269,13 +281,17 @@ impl Journal {
         Ok(())
     }
 
-    /// Removes the files, and the mark that keeps other programs out. No log may rely on them.
+    /// Removes the journal files, and the mark in `meta.properties` that keeps other programs out. No
+    /// log may still rely on the journal.
     ///
     /// # Errors
     /// Storage.
     pub fn remove(&self) -> Result<(), LogError> {
-        let (mut other, mut writer) = (lock(&self.other), lock(&self.writer));
-        (*other, *writer, *lock(&self.queue)) = (None, Writer::default(), Queue::default());
+        let mut other = lock(&self.other);
+        let mut writer = lock(&self.writer);
+        *other = None;
+        *writer = Writer::default();
+        *lock(&self.queue) = Queue::default();
         self.exists.store(false, Ordering::Relaxed);
         file::remove_all(&*self.fs, &self.directory)?;
         Ok(set_journal_mark(&*self.fs, &self.directory, false)?)

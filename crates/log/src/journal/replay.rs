@@ -14,7 +14,7 @@ use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileSystem, OpenMode, read_full_at};
 use crate::meta_file::lacks_journal_mark;
 
-/// Bytes that follow each other in a segment.
+/// A contiguous range of a segment's bytes.
 #[derive(Debug)]
 struct Run {
     position: u64,
@@ -24,7 +24,7 @@ struct Run {
 
 #[derive(Debug, Default)]
 pub(crate) struct JournalContent {
-    /// What there is for each segment of each partition, by base offset. No partition is empty.
+    /// The journalled bytes of each segment of each partition, by base offset. No partition is empty.
     segments: BTreeMap<TopicIdPartition, BTreeMap<Offset, Vec<Run>>>,
     /// Each file, and where its frames end.
     files: Vec<(PathBuf, u64)>,
@@ -123,8 +123,7 @@ impl JournalContent {
         fs.sync_directory(directory).context("sync", directory)
     }
 
-    /// Writes a partition's entries into the segments in its directory. Returns how many bytes
-    /// that were.
+    /// Writes a partition's entries into the segments in its directory. Returns the number of bytes written.
     pub(crate) fn write_into(
         &self,
         fs: &dyn FileSystem,
@@ -136,7 +135,7 @@ impl JournalContent {
         for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
             let path = directory.join(format!("{base_offset:020}.log"));
             let file = match fs.open(&path, OpenMode::ReadWrite) {
-                // Retention has deleted it.
+                // Retention has deleted the segment.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 opened => opened.context("open", &path)?,
             };

@@ -104,8 +104,8 @@ impl Log {
     /// and their leader epochs are recorded.
     ///
     /// # Errors
-    /// As for [`Log::append_as_leader`]; `UnexpectedOffset` for batches that do not continue the
-    /// log, `Batch` for damaged ones.
+    /// As for [`Log::append_as_leader`]; `UnexpectedOffset` for batches that do not continue the log,
+    /// `Batch` for corrupt ones.
     pub fn append_as_follower(&mut self, batches: Bytes, now: WallTime) -> Result<AppendInfo, AppendError> {
         self.check_online()?;
         let checked = check_batches(self.tail.buffer_for(batches).freeze(), true)?;
@@ -131,9 +131,8 @@ impl Log {
         self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
     }
 
-    /// Restarts the empty log at an earlier offset and keeps its producers, whose batches are all
-    /// below that offset. They are kept after an error, too, because the log may have been
-    /// restarted when the caller tries again.
+    /// Restarts the empty log at an earlier offset and keeps its producers, whose batches are all below that offset.
+    /// The producers are kept after an error, too, because the log may have been restarted when the caller tries again.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
@@ -166,7 +165,7 @@ impl Log {
 
     fn check_sizes(&self, checked: &CheckedBatches) -> Result<(), AppendError> {
         let limit = self.config.max_message_bytes;
-        // A marker that does not fit would leave its transaction open for ever.
+        // Markers are exempt, because a rejected marker would leave its transaction open for ever.
         let is_too_large = |header: &&BatchHeader| header.size_in_bytes() > limit && !header.is_control();
         if let Some(large) = checked.headers.iter().find(is_too_large) {
             return Err(AppendError::TooLarge { bytes: large.size_in_bytes(), limit });
@@ -194,8 +193,8 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Clients never send several batches with producer ids at once. Each batch is checked after
-        // the preceding ones were applied.
+        // Clients never send several batches with producer ids in one append. Each batch is checked
+        // after the preceding ones were applied.
         let mut producers = self.producers.clone();
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {
@@ -240,7 +239,9 @@ impl Log {
                 available: bytes.len(),
             }));
         };
-        let (first_offset, last_offset, next_offset) = (first.base_offset, last.last_offset(), last.next_offset());
+        let first_offset = first.base_offset;
+        let last_offset = last.last_offset();
+        let next_offset = last.next_offset();
         let max_timestamp = headers.iter().map(|header| header.max_timestamp).max().unwrap_or(-1);
         let rolled = self.roll_before(bytes.len() as u64, max_timestamp, first_offset, last_offset, now);
         self.take_offline_unless_transient(rolled)?;
@@ -275,7 +276,8 @@ impl Log {
     /// otherwise the previous epoch would seem to include the gap, and a follower would keep data
     /// that it must truncate.
     fn note_new_epochs(&mut self, headers: &[BatchHeader]) -> Result<(), StorageError> {
-        let (mut epochs, mut expected) = (None, self.log_end_offset);
+        let mut epochs = None;
+        let mut expected = self.log_end_offset;
         for header in headers {
             let latest = epochs.as_ref().unwrap_or(&self.epochs).latest().map(|entry| entry.epoch);
             if latest.is_none_or(|latest| header.partition_leader_epoch > latest) {
@@ -292,7 +294,8 @@ impl Log {
         }
         let written = self.epoch_file.write_unsynced(&*self.storage.fs, version, entries);
         self.take_offline_unless_transient(written)?;
-        (self.epoch_version, self.empty_epoch_changed) = (version, false);
+        self.epoch_version = version;
+        self.empty_epoch_changed = false;
         if let Some(noted) = epochs {
             self.epochs = noted;
         }

@@ -32,14 +32,13 @@ impl Log {
         self.compacted_upto
     }
 
-    /// Restores the entry from `cleaner-offset-checkpoint` when the log was opened. It counts only
-    /// up to the recovery point, because the log may have been truncated and written again after
-    /// the checkpoint.
+    /// Restores the entry from `cleaner-offset-checkpoint` when the log was opened. The entry applies only up
+    /// to the recovery point, because the log may have been truncated and written again after the checkpoint.
     pub fn restore_compacted_upto(&mut self, offset: Offset) {
         self.compacted_upto = offset.min(self.checkpointed_recovery_point);
     }
 
-    /// The compaction that is due by the topic's settings, if any. It leaves out everything from
+    /// The compaction that is due by the topic's settings, if any. The plan leaves out everything from
     /// `high_watermark` or the last stable offset on, and whatever recovery would have to check.
     pub fn compaction_due(&self, high_watermark: Offset, now: WallTime) -> Result<Option<CompactionPlan>, LogError> {
         self.check_online()?;
@@ -76,8 +75,8 @@ impl Log {
         })
     }
 
-    /// Starts a compaction of everything that can be compacted; `None` if there is nothing. It runs
-    /// without the log, one at a time: groups of an earlier compaction are refused from now on.
+    /// Starts a compaction of everything that can be compacted; `None` if there is nothing. The compaction runs
+    /// without the log's lock. Groups of any earlier compaction are rejected from now on.
     pub fn begin_compaction(
         &mut self,
         high_watermark: Offset,
@@ -152,8 +151,8 @@ impl Log {
         Ok(renamed.last().is_some_and(|path| path.to_string_lossy().ends_with(".log.swap")))
     }
 
-    /// Second step: renames the old segments' files to `.deleted` and reads from the new one from
-    /// now on. The next flush makes this durable. Returns false as [`Log::announce_swap`] does.
+    /// Second step of a swap: renames the old segments' files to `.deleted` and reads from the new one
+    /// from now on. The next flush makes this durable. Returns false as [`Log::announce_swap`] does.
     ///
     /// # Errors
     /// As for [`Log::announce_swap`].
@@ -253,7 +252,7 @@ impl Log {
         }
         if has_transactions {
             match self.reseal_transactions(base_offset, upto) {
-                // A crash right before this leaves the same state: at the next start the index does
+                // A crash right before this leaves the same state: at the next startup the index does
                 // not match the snapshot and is rebuilt.
                 Err(error) if error.is_transient() => {
                     tracing::warn!(%error, "the next startup will rebuild a compacted segment's index of aborted transactions");

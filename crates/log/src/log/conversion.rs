@@ -4,8 +4,8 @@
 //! independently and their segments begin at different offsets, so only this gives all of them the
 //! same batches.
 //!
-//! Old messages have no leader epoch, but replicas need one to find where their logs diverge. They
-//! get that of the batch before them, normally 0. The epochs are then rebuilt from the batches.
+//! Old messages have no leader epoch, but replicas need one to find where their logs diverge. Old messages get
+//! the epoch of the preceding batch, normally 0. The epochs are then rebuilt from the batches.
 //!
 //! A converted segment replaces the original by one rename. Bytes that are neither a message nor a
 //! batch are copied unchanged, so that recovery decides whether they are a torn tail or corruption.
@@ -50,7 +50,7 @@ struct Original {
 }
 
 impl Converter<'_> {
-    /// Converts all segments that have old messages. Returns how many these were.
+    /// Converts all segments that have old messages. Returns the number of converted segments.
     ///
     /// # Errors
     /// `LegacyFormat` for a message that cannot be converted or a full disk, or storage.
@@ -58,12 +58,14 @@ impl Converter<'_> {
         let LogStorage { fs, directory, .. } = self.storage;
         let entries = fs.list(directory).context("list", directory)?;
         let bases: Vec<Offset> = entries.iter().filter_map(|entry| base_offset_of(&entry.name, ".log")).collect();
-        let (mut epoch, mut count) = (LeaderEpoch(0), 0);
+        let mut epoch = LeaderEpoch(0);
+        let mut count = 0;
         for &base_offset in &bases {
             let path = Segment::log_path(self.storage, base_offset);
             let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
             let original = Original { base_offset, length: file.length().context("read", &path)?, path, file };
-            let (mut scanner, mut last_epoch) = (original.scanner(), epoch);
+            let mut scanner = original.scanner();
+            let mut last_epoch = epoch;
             while let Scanned::Batch(header) = scanner.header()? {
                 last_epoch = last_epoch.max(header.partition_leader_epoch);
                 scanner.skip(&header);
@@ -82,7 +84,8 @@ impl Converter<'_> {
         let modified = self.storage.fs.modified(&original.path).context("read the time of", &original.path)?;
         let mut output = ConvertedFiles::create(self.storage, original.base_offset, modified)?;
         let mut scanner = original.scanner();
-        let (mut end, mut reported) = (original.base_offset, 0);
+        let mut end = original.base_offset;
+        let mut reported = 0;
         loop {
             let position = scanner.position();
             let unconvertible = |error| original.unconvertible(position, &error);
@@ -104,7 +107,8 @@ impl Converter<'_> {
                 output.split_at(end)?;
             }
             output.push(&batch)?;
-            (end, epoch) = (header.next_offset(), epoch.max(header.partition_leader_epoch));
+            end = header.next_offset();
+            epoch = epoch.max(header.partition_leader_epoch);
             if position - reported >= BLOCK_BYTES as u64 {
                 (self.converted)(position - std::mem::replace(&mut reported, position));
             }
@@ -115,7 +119,8 @@ impl Converter<'_> {
             && next_base > end
             && next_base - original.base_offset <= i64::from(i32::MAX)
         {
-            // Compaction has removed the last messages, and no snapshot tells the gap from a lost segment.
+            // Compaction has removed the last messages. Add a filler batch, because without a snapshot
+            // the gap would look like a lost segment.
             output.push(&filler_batch(next_base - 1, epoch))?;
         }
         output.replace_original()?;
@@ -143,7 +148,7 @@ impl Original {
         LogError::LegacyFormat { path: self.path.clone(), reason }
     }
 
-    /// A full disk concerns only this replica: the others of its directory can be opened.
+    /// Turns a full-disk error into `LegacyFormat`, which fails only this replica and not its whole log directory.
     fn explain(&self, error: LogError) -> LogError {
         if !error.is_out_of_space() {
             return error;
@@ -158,7 +163,7 @@ impl Original {
 /// The temporary files that replace one segment: one, unless the segment is split.
 struct ConvertedFiles<'a> {
     storage: &'a LogStorage,
-    /// The original's time, by which retention judges records without timestamps.
+    /// The original segment's modification time, which retention uses for records without timestamps.
     modified: WallTime,
     /// The base offsets of the finished files, and of the one that is being written.
     finished: Vec<Offset>,
@@ -216,7 +221,7 @@ impl<'a> ConvertedFiles<'a> {
         self.write_buffer()?;
         let path = temporary_path(self.storage, self.base_offset);
         self.storage.fs.set_modified(&path, self.modified).context("set the time of", &path)?;
-        // Not named "sync", because nothing relies on this file yet.
+        // The error says "write out", not "sync", because a failure is harmless: nothing relies on this file yet.
         self.file.sync_data().context("write out", &path)?;
         self.finished.push(self.base_offset);
         Ok(())
@@ -225,15 +230,17 @@ impl<'a> ConvertedFiles<'a> {
     fn split_at(&mut self, base_offset: Offset) -> Result<(), StorageError> {
         self.finish_file()?;
         self.file = create_file(self.storage, base_offset)?;
-        (self.base_offset, self.written) = (base_offset, 0);
+        self.base_offset = base_offset;
+        self.written = 0;
         Ok(())
     }
 
-    /// The original is replaced last. Until then the next start converts it again, into files of
-    /// the same names.
+    /// Renames the converted files into place, replacing the original segment last. After a crash
+    /// before that, the next startup converts the original again, into files of the same names.
     fn replace_original(mut self) -> Result<(), StorageError> {
         self.finish_file()?;
-        let (storage, first) = (self.storage, self.finished[0]);
+        let storage = self.storage;
+        let first = self.finished[0];
         remove_if_there(&*storage.fs, &storage.directory.join(EPOCH_FILE_NAME))?;
         remove_if_there(&*storage.fs, &SparseIndex::<OffsetEntry>::path(storage, first))?;
         remove_if_there(&*storage.fs, &SparseIndex::<TimeEntry>::path(storage, first))?;

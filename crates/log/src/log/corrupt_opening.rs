@@ -18,8 +18,8 @@ use crate::storage::LogStorage;
 impl LogOpening {
     /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by
     /// [`Log::incomplete_segments`], provided that the log's last batch is intact. Lost batches at the
-    /// end may never have been replicated, so the replica must not claim them in an election.
-    /// If valid batches follow a torn write, it creates the directory `quarantine` for them.
+    /// end may never have been replicated, so the replica must not claim them in an election. If valid
+    /// batches follow a torn write, they are saved in the new directory `quarantine`.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -53,7 +53,7 @@ impl LogOpening {
         let mut corrupt = Vec::new();
         while let Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, .. }) = &opened {
             let Some(base_offset) = segment_base_offset(path) else { break };
-            if !add_segments(&storage, (base_offset, *position, *offset), end)? && !corrupt.is_empty() {
+            if !add_segments(&storage, base_offset, *position, *offset, end)? && !corrupt.is_empty() {
                 break;
             }
             corrupt.push((base_offset, *position));
@@ -83,18 +83,26 @@ fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, Storag
 /// and one at `end` if the corrupt segment is the last. Returns whether it has created any.
 fn add_segments(
     storage: &LogStorage,
-    (base_offset, position, offset): (Offset, u64, Offset),
+    base_offset: Offset,
+    position: u64,
+    offset: Offset,
     end: Offset,
 ) -> Result<bool, StorageError> {
     let lengths = segment_lengths(storage)?;
     let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
-    // Each roll writes a snapshot. Before the first segment, its indexes have shown the loss.
+    // Each roll writes a snapshot, so a snapshot at the end of this file shows that the next segment is
+    // lost. A lost first segment has already been detected by its orphaned indexes.
     let is_lost = match lengths.get(&base_offset) {
         Some(length) => *length == position && has_snapshot(storage, offset)?,
         None => true,
     };
-    let new_bases = [is_last.then_some(end), is_lost.then_some(offset)].into_iter().flatten();
-    let new_bases: Vec<Offset> = new_bases.filter(|base| !lengths.contains_key(base)).collect();
+    let mut new_bases = Vec::new();
+    if is_last && !lengths.contains_key(&end) {
+        new_bases.push(end);
+    }
+    if is_lost && !lengths.contains_key(&offset) {
+        new_bases.push(offset);
+    }
     for base in &new_bases {
         let path = Segment::log_path(storage, *base);
         storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
@@ -117,11 +125,13 @@ fn end_of_log(
         return Ok((known_end, false));
     };
     let path = Segment::log_path(storage, base_offset);
-    let (mut end, mut tail) = (base_offset, 0);
+    let mut end = base_offset;
+    let mut tail = 0;
     if let Some(mut file) = SegmentBytes::open(&*storage.fs, &path, base_offset..Offset::MAX, None)? {
         file.unflushed_from = recovery_point;
         file.visit_valid(|position, header, bytes| {
-            (end, tail) = (header.next_offset(), position + bytes.len() as u64);
+            end = header.next_offset();
+            tail = position + bytes.len() as u64;
             ControlFlow::Continue(())
         })?;
     }

@@ -8,20 +8,18 @@ use crate::segment::Deferral;
 use crate::tail_cache::CacheBudget;
 
 impl Log {
-    /// Allows appends to be written by the next flush of the files instead of at once. It writes many of
-    /// them in one call, on a thread that may block, at half the cost. Use this only where a batch
-    /// is not acknowledged before it is flushed; reads see it immediately. Off when a log is
-    /// opened.
+    /// Allows appends to be written by the next flush of the files instead of immediately. The flush writes
+    /// many of them in one call, on a thread that may block, at half the cost. Use this only where a batch is
+    /// not acknowledged before it is flushed; reads see it immediately. Off when a log is opened.
     ///
-    /// Without a journal it applies only to appends of at least `LogConfig::defer_from_bytes`, and to
-    /// those that follow a deferred one. Switching it off leaves deferred appends to the next append or
-    /// [`Log::write_out`].
+    /// Without a journal, deferral applies only to appends of at least `LogConfig::defer_from_bytes`, and to those that
+    /// follow a deferred one. Switching it off leaves deferred appends to the next append or [`Log::write_out`].
     pub fn defer_writes(&mut self, allowed: bool) {
         self.defers_writes = allowed;
     }
 
-    /// Shares the memory for deferred appends with the other logs of the broker. Once it is used
-    /// up, or one log has 8 MiB or 1,024 appends deferred, appends are written at once.
+    /// Shares the memory for deferred appends with the other logs of the broker. Once it is used up, or
+    /// one log has 8 MiB or 1,024 appends deferred, appends are written immediately.
     pub fn set_deferral_budget(&mut self, budget: Arc<CacheBudget>) {
         self.deferral_budget = Some(budget);
     }

@@ -11,9 +11,9 @@ use crate::storage::LogStorage;
 /// Compares the leader epochs of scanned batches with the checkpoint file. A batch's epoch is not
 /// covered by its CRC.
 ///
-/// After a power cut the file may be older than the batches; then all batches written since
-/// contradict it. If only a single batch does, and later ones agree with the file, there is damage:
-/// either the batch has a wrong epoch or the file a wrong start offset.
+/// After a power cut the file may be older than the batches; then all batches written since contradict
+/// it. If only a single batch does, and later ones agree with the file, there is corruption: either the
+/// batch has a wrong epoch or the file a wrong start offset.
 #[derive(Debug, Clone, Default)]
 pub(super) struct EpochComparison {
     contradictions: usize,
@@ -52,13 +52,13 @@ impl EpochComparison {
         });
     }
 
-    /// The single batch that contradicts the file, so that one of the two is damaged.
+    /// The single batch that contradicts the file, so that one of the two is corrupt.
     pub(super) fn corrupt(&self) -> Option<&SuspectBatch> {
         self.suspect.as_ref().filter(|_| self.contradictions == 1 && self.is_confirmed)
     }
 }
 
-/// Whether the batch at an offset has the epoch that the file says.
+/// Whether the batch at an offset has the epoch that the checkpoint file has for that offset.
 pub(super) fn agrees_at(
     storage: &LogStorage,
     stored: &EpochCache,
@@ -76,7 +76,7 @@ pub(super) fn agrees_at(
             let file_epoch = |offset| stored.epoch_of(offset).is_none_or(|file_epoch| file_epoch == epoch);
             Ok(file_epoch(found.header.base_offset) && file_epoch(found.header.last_offset()))
         }
-        // Reading the batch reports the damage.
+        // Corruption is reported later, when the batch is read.
         Ok(None) | Err(FindError::Corrupt { .. }) => Ok(true),
         Err(FindError::Storage(error)) => Err(error),
     }

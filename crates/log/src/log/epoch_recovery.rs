@@ -17,12 +17,8 @@ pub(super) fn restore_epochs(
 ) -> Result<EpochCache, StorageError> {
     let end = loaded.log_end_offset;
     let mut empty_epoch = None;
-    let agreed = match stored {
-        Some(stored) if agrees(storage, &stored, loaded)? => Ok(stored),
-        stored => Err(rebuild(storage, stored, loaded)?),
-    };
-    let mut epochs = match agreed {
-        Ok(mut epochs) => {
+    let mut epochs = match stored {
+        Some(mut epochs) if agrees(storage, &epochs, loaded)? => {
             empty_epoch = epochs.latest().filter(|entry| entry.start_offset == end);
             let batches_are_right = loaded.epoch_comparison.corrupt().is_none();
             if batches_are_right && loaded.epochs.iter().any(|(epoch, offset)| epochs.epoch_of(*offset) != Some(*epoch))
@@ -34,7 +30,7 @@ pub(super) fn restore_epochs(
             }
             epochs
         }
-        Err(rebuilt) => rebuilt,
+        stored => rebuild(storage, stored, loaded)?,
     };
     epochs.truncate_from_end(end.saturating_add(1));
     if let Some(empty_epoch) = empty_epoch {
@@ -44,8 +40,8 @@ pub(super) fn restore_epochs(
     Ok(epochs)
 }
 
-/// Rebuilds the epochs from the batches. Keeps those of the file if only a single batch contradicts
-/// it or the batches are out of order: reading the damaged batch reports the error.
+/// Rebuilds the epochs from the batches. Keeps those of the file if only a single batch contradicts it
+/// or the batches are out of order: reading the corrupt batch reports the error.
 fn rebuild(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -53,7 +49,9 @@ fn rebuild(
 ) -> Result<EpochCache, StorageError> {
     let mut epochs = EpochCache::default();
     let mut expected = None;
-    let (mut contradictions, mut file_is_wrong, mut in_order) = (0, false, true);
+    let mut contradictions = 0;
+    let mut file_is_wrong = false;
+    let mut in_order = true;
     for segment in &loaded.segments {
         in_order &= segment.visit_headers(storage, |header| {
             let epoch = header.partition_leader_epoch;

@@ -9,8 +9,8 @@ use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
 
 impl Log {
-    /// Whether the whole log is durable in its own files, including indexes, snapshots and epochs.
-    /// Data that recovery cut off may come back after a power cut, and is then cut off again.
+    /// Whether the whole log is durable in its own files, including indexes, snapshots and epochs. Data
+    /// that recovery truncated may come back after a power cut, and is then truncated again.
     pub fn is_flushed(&self) -> bool {
         self.synced_offset >= self.log_end_offset
             && self.epoch_version <= self.epoch_version_durable
@@ -73,8 +73,8 @@ impl Log {
     /// a truncation, or one that was not synced, changes nothing: the next flush does its work.
     ///
     /// # Errors
-    /// The sync's error. It takes the log offline for good: after a failed sync the content of the
-    /// disk is unknown, and a second sync that succeeds proves nothing. After a transient error the
+    /// The sync's error. The log goes offline until it is reopened: after a failed sync the content of
+    /// the disk is unknown, and a second sync that succeeds proves nothing. After a transient error the
     /// log is unchanged, and the next flush does the work.
     pub fn complete_flush(&mut self, ticket: FlushTicket) -> Result<Offset, LogError> {
         self.check_online()?;
@@ -196,7 +196,7 @@ impl Log {
             self.names_changed += 1;
         }
         let path = snapshot_path(&storage, self.log_end_offset);
-        // An existing snapshot is valid, because truncation removes those after the cut.
+        // An existing snapshot is valid, because truncation removes those after the new log end offset.
         if self.log_end_offset > self.log_start_offset && !storage.fs.exists(&path).context("check", &path)? {
             let base_offset = self.active().base_offset;
             let seal = self.active().transactions.seal(&storage, base_offset)?;

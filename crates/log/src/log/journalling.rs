@@ -9,8 +9,8 @@ use crate::error::{LogError, StorageError};
 use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
-/// The most bytes of one log that a flush gives to the journal. More are written only once, to the
-/// segment. When the disk cannot keep up, flushes get larger, and so stop writing twice.
+/// The most bytes of one log that a flush writes to the journal. A larger flush goes directly to the
+/// segment. When the disk cannot keep up, flushes grow, and so stop writing the data twice.
 const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// A log's part of a group commit.
@@ -50,7 +50,8 @@ impl Log {
         self.begin_flush().map(GroupTicket::Files)
     }
 
-    /// A replay only writes batches into segments that exist.
+    /// Whether only batches need a flush. The journal covers nothing else, because a replay only writes
+    /// batches into existing segments.
     fn has_only_batches_to_flush(&self) -> bool {
         !self.is_new
             && self.names_changed <= self.names_synced
@@ -60,7 +61,8 @@ impl Log {
     }
 
     fn add_to_journal(&self) -> Option<JournalTicket> {
-        let ((journal, at), active) = (self.journal.as_ref()?, self.segments.last()?);
+        let (journal, at) = self.journal.as_ref()?;
+        let active = self.segments.last()?;
         let position = active.durable_size();
         let bytes = active.size - position;
         // Deferred batches keep no file open, so syncing them would only open another one.
@@ -72,7 +74,10 @@ impl Log {
         let read = self.read_without_waiting(self.flushed_offset, bytes as usize, self.log_end_offset, false);
         let data = read.ok()?.ok()?;
         let is_whole = data.next_offset == self.log_end_offset && data.len() as u64 == bytes;
-        (is_whole && journal.add(*at, active.base_offset, position, data.chunks)).then_some(JournalTicket {
+        if !is_whole || !journal.add(*at, active.base_offset, position, data.chunks) {
+            return None;
+        }
+        Some(JournalTicket {
             upto: self.log_end_offset,
             generation: self.generation,
             base_offset: active.base_offset,
@@ -96,8 +101,8 @@ impl Log {
         Ok(self.flushed_offset)
     }
 
-    /// Makes sure that no replay writes to this log as it is now. Its files are flushed first, so
-    /// that nothing is lost if the change that follows is not made.
+    /// Revokes all of this log's journal entries, so that no replay writes to its segments. The log is
+    /// flushed first, so that nothing is lost if the caller's change then fails.
     pub(super) fn leave_journal(&mut self) -> Result<(), LogError> {
         if self.journal.as_ref().is_some_and(|(journal, at)| journal.has(*at, Offset::MAX)) {
             self.flush(self.last_flush)?;

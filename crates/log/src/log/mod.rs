@@ -142,10 +142,9 @@ impl Log {
         self.generation
     }
 
-    /// Whether [`Log::restore_log_start_offset`] would use a checkpointed start of `checkpointed`
-    /// if the log were opened after a power cut now. After the log was created or truncated, and
-    /// until the flush that follows [`Log::recovery_point_checkpointed`], this holds only if the
-    /// records below it are unchanged.
+    /// Whether [`Log::restore_log_start_offset`] would accept `checkpointed` as the log start offset after a
+    /// power cut now. From the log's creation or truncation until the flush after
+    /// [`Log::recovery_point_checkpointed`], an offset is accepted only if the records below it are unchanged.
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
@@ -222,11 +221,10 @@ impl Log {
         self.epochs.oldest().filter(|oldest| epoch >= *oldest).and_then(|_| self.end_offset_for(epoch))
     }
 
-    /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this
-    /// first, even with nothing to append (KIP-101). No file is touched before the epoch's first
-    /// batch, so that a broker can take over thousands of partitions at once. An epoch without
-    /// batches may be forgotten at a restart: this broker no longer leads it then, and the previous
-    /// epoch ends at the same offset either way.
+    /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this first, even
+    /// with nothing to append (KIP-101). No file is touched before the epoch's first batch, so that a broker
+    /// can take over thousands of partitions quickly. An epoch without batches may be forgotten at a restart:
+    /// this broker no longer leads it then, and the previous epoch ends at the same offset either way.
     ///
     /// # Errors
     /// `OffsetOutOfRange` if `start` is not the log's end, `StaleLeaderEpoch` for an older epoch,

@@ -26,12 +26,11 @@ use crate::storage::LogStorage;
 /// How the last process that used a log ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PreviousShutdown {
-    /// It closed the log.
+    /// The process closed the log.
     Clean,
-    /// It was killed or lost power.
+    /// The process was killed or lost power.
     Unclean,
-    /// It was killed, and everything that it wrote has been synced since
-    /// (`dir::LogDirectory::sync_volume`).
+    /// The process was killed, and everything that it wrote has been synced since (`dir::LogDirectory::sync_volume`).
     UncleanSynced,
 }
 
@@ -52,17 +51,17 @@ pub struct LogOpening {
     pub now: WallTime,
 }
 
-/// The bytes that were worked on since the last report.
+/// Progress in opening a log, in bytes since the last report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpeningWork {
-    /// The CRCs of their batches were checked.
+    /// Bytes of batches whose CRCs were checked.
     Checked(u64),
-    /// Their messages from before Kafka 0.11 were converted.
+    /// Bytes of messages from before Kafka 0.11 that were converted.
     Converted(u64),
 }
 
 impl LogOpening {
-    /// Opens the log, and calls `report` repeatedly if that is much work.
+    /// Opens the log, and calls `report` repeatedly during a long recovery or conversion.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -120,9 +119,9 @@ impl Log {
     /// and then syncs them together.
     ///
     /// # Errors
-    /// `CorruptBelowRecoveryPoint` if flushed data is damaged or missing, `LegacyFormat` for
-    /// messages from before v2 that cannot be converted, `TopicIdMismatch` if the directory belongs
-    /// to another topic, or storage. Nothing is truncated in these cases.
+    /// `CorruptBelowRecoveryPoint` if flushed data is corrupt or missing, `LegacyFormat` for messages
+    /// from before v2 that cannot be converted, `TopicIdMismatch` if the directory belongs to another
+    /// topic, or storage. Nothing is truncated in these cases.
     pub fn open_unsynced(
         fs: Arc<dyn FileSystem>,
         directory: PathBuf,
@@ -151,7 +150,8 @@ impl Log {
         recovery_point: Offset,
         now: WallTime,
     ) -> Result<(Log, Recovery), LogError> {
-        let (config, shutdown) = (config.into(), PreviousShutdown::UncleanSynced);
+        let config = config.into();
+        let shutdown = PreviousShutdown::UncleanSynced;
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
@@ -171,7 +171,7 @@ impl Log {
             listed => listed.context("list", &storage.directory)?,
         };
         let shutdown = check_links(&storage, &entries, shutdown)?;
-        // Many small logs are opened at once, so files that the listing lacks are not looked up.
+        // Many small logs are opened at startup, so files that the listing lacks are not looked up.
         let mut caps = if entries.iter().any(|entry| entry.name == CAP_NAME) { read_caps(&storage)? } else { None };
         let checkpointed = recovery_point;
         let recovery_point = recovery_point.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
@@ -221,13 +221,13 @@ impl Log {
         log.transactions_replicated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.restore_corruption_marks(&entries)?;
         log.restore_producers(snapshots_among(&entries))?;
-        // Many logs are opened at once, and most of them are not used soon.
+        // Close the files, because startup opens many logs and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
         Ok((log, recovery))
     }
 
-    /// If the last process rolled a segment right after a flush, its records were synced and its
-    /// other files were not. The next flush does that.
+    /// Makes the next flush sync the indexes and snapshot of the segment that ends at the recovery point. If
+    /// the last process rolled that segment right after a flush, only its records were synced.
     fn resync_last_roll(&mut self, recovery_point: Offset) {
         let rolled = self.segments.windows(2).find(|pair| pair[1].base_offset == recovery_point);
         if let Some([segment, _]) = rolled {
@@ -256,7 +256,7 @@ impl Log {
             // If a power cut removed an epoch from this file, recovery would truncate that epoch's only batch.
             loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
         } else {
-            // A torn tail was cut off durably.
+            // Recovery has already synced the truncation of any torn tail.
             loaded.segments.iter_mut().for_each(|segment| segment.synced_size = segment.size);
         }
         let flushed_offset = if is_unsynced { recovery_point.clamp(0, log_end_offset) } else { log_end_offset };
@@ -375,8 +375,9 @@ fn list_segments(
     for entry in entries {
         let name = entry.name.as_str();
         let index_of = [".index", ".timeindex", ".txnindex"].iter().find_map(|suffix| base_offset_of(name, suffix));
-        let in_front = |base: &Offset| segments.first_key_value().is_some_and(|(first, _)| base < first);
-        if let Some(offset) = index_of.filter(in_front).filter(|base| *base < recovery_point)
+        if let Some(offset) = index_of
+            && segments.first_key_value().is_some_and(|(first, _)| offset < *first)
+            && offset < recovery_point
             && !is_there(format!("{offset:020}.log.deleted"))
         {
             let path = Segment::log_path(storage, offset);
@@ -392,7 +393,7 @@ fn list_segments(
     Ok(segments)
 }
 
-/// Fails on a dangling link, which recovery would take for a damaged file. A linked file may be on
+/// Fails on a dangling link, which recovery would take for a corrupt file. A linked file may be on
 /// another volume, so a sync of the log directory's volume does not count for this log.
 fn check_links(
     storage: &LogStorage,

@@ -72,7 +72,7 @@ pub(super) struct Caps {
 }
 
 /// Reads the limits, if there are any. An unreadable file counts as all 0, which only means that
-/// more is checked.
+/// recovery checks more batches.
 pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageError> {
     let path = cap_path(storage);
     let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(None) };
@@ -134,9 +134,8 @@ pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }
 
-/// Writes a snapshot of `producers` as of `offset`, the end of a segment whose index of aborted
-/// transactions matches `seal`. The next flush has to sync it. If it is torn before that, its CRC
-/// does not match.
+/// Writes a snapshot of `producers` as of `offset`, the end of a segment whose index of aborted transactions
+/// matches `seal`. The next flush has to sync the snapshot; until then, its CRC detects a torn write.
 pub(super) fn write_snapshot(
     storage: &LogStorage,
     offset: Offset,

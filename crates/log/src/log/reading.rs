@@ -75,15 +75,13 @@ impl ReadState {
 }
 
 impl Log {
-    /// Reads whole batches, starting with the one that contains `from`: at most `max_bytes`, and
-    /// none that reaches beyond `upto`. With `at_least_one` the first batch is returned even if it
-    /// exceeds `max_bytes`. Recent appends come from memory. Batches from disk are checked, so that
-    /// damaged data is never returned.
+    /// Reads whole batches, starting with the one that contains `from`: at most `max_bytes`, and none that
+    /// reaches beyond `upto`. With `at_least_one` the first batch is returned even if it exceeds `max_bytes`.
+    /// Recent appends come from memory. Batches from disk are checked, so that corrupt data is never returned.
     ///
     /// # Errors
-    /// `OutOfRange` if `from` is outside the log (its end is inside), `Corrupt` if the batch at
-    /// `from` is not the one that was written (valid batches before a damaged one are returned
-    /// first), or storage.
+    /// `OutOfRange` if `from` is outside the log (its end is inside), `Corrupt` if the batch at `from` is not
+    /// the one that was written (valid batches before a corrupt one are returned first), or storage.
     pub fn read(
         &self,
         from: Offset,
@@ -155,8 +153,8 @@ impl Log {
         Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
     }
 
-    /// Reads from the tail cache; false if `from` is not in it. Data of sealed segments is always
-    /// read from the file, so that damage is noticed early and not after a restart.
+    /// Reads from the tail cache; false if `from` is not in it. Data of sealed segments is always read
+    /// from the file, so that corruption is noticed early and not after a restart.
     fn read_cached(&self, from: Offset, reading: &mut ReadState) -> bool {
         if self.segments.last().is_some_and(|active| from < active.base_offset) {
             return false;
@@ -183,7 +181,7 @@ impl Log {
                     let source = BatchError::Truncated { needed: BATCH_HEADER_BYTES, available: 0 };
                     return Err(ReadError::Corrupt { path: segment.path(storage), position: segment.size, source });
                 }
-                // Return the valid batches before the damage first.
+                // Return the valid batches before the corruption first.
                 Err(ReadError::Corrupt { .. }) if !reading.data.is_empty() => break,
                 outcome => return outcome.map(|_| ()),
             }
@@ -209,7 +207,7 @@ impl Log {
         else {
             return Ok(false);
         };
-        // A batch that reaches beyond its segment is damaged, so it is checked below.
+        // A batch that reaches beyond its segment is corrupt, so it is checked below.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
         }
@@ -240,7 +238,7 @@ impl Log {
                 .map_err(|error| StorageError::new("read", &path(), error))?;
             let (good, mut problem) = check.check(&block, position)?;
             if block.len() < length && problem.is_none() {
-                // The file was truncated by someone else, so the missing part is damage.
+                // The file was truncated by another program, so the missing part is reported as corrupt.
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }
             let (taken, done) = reading.take(&block[..good]);

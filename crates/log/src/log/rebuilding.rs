@@ -39,16 +39,16 @@ impl Log {
         Ok(())
     }
 
-    /// Rewrites the topic id, the leader epochs, the indexes of aborted transactions and the producer
-    /// snapshots where they are missing or corrupt. Returns how many were. The next flush makes them
-    /// durable.
+    /// Rewrites the topic id, the leader epochs, the indexes of aborted transactions and the producer snapshots
+    /// where they are missing or corrupt. Returns the number of rewrites. The next flush makes them durable.
     ///
     /// # Errors
     /// `Corrupt` if the batches that a file is derived from are corrupt, or storage.
     pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
-        // A log from Kafka may lack many snapshots, and each costs a read of its segment.
+        // Rebuild at most one snapshot per call: a log from Kafka may lack many snapshots, and each
+        // costs a read of its segment.
         let mut may_rebuild_snapshot = true;
         for i in 0..self.segments.len() {
             let lacks_snapshot = may_rebuild_snapshot && self.lacks_snapshot_after(i)?;

@@ -26,7 +26,7 @@ impl Log {
     /// from this offset on. May wait for the disk.
     ///
     /// # Errors
-    /// Damage or storage.
+    /// Corruption or storage.
     pub fn time_of(&self, offset: Offset) -> Result<Option<i64>, ReadError> {
         self.check_online()?;
         self.find_time(&self.storage, offset)

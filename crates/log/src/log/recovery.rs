@@ -24,9 +24,9 @@ const PROGRESS_BYTES: u64 = 1 << 20;
 pub struct Recovery {
     /// Bytes whose CRCs were checked.
     pub scanned_bytes: u64,
-    /// Bytes cut off after the last valid batch, never below the recovery point.
+    /// Bytes truncated after the last valid batch, never below the recovery point.
     pub truncated_bytes: u64,
-    /// Segments removed because they came after a cut.
+    /// Segments removed because they came after the truncation point.
     pub removed_segments: usize,
     /// Indexes rebuilt from the batches.
     pub rebuilt_indexes: usize,
@@ -73,7 +73,6 @@ struct SegmentScan {
     has_producers: bool,
 }
 
-/// What the loader found.
 #[derive(Debug, Default)]
 pub(super) struct LoadedSegments {
     pub(super) segments: Vec<Segment>,
@@ -101,7 +100,8 @@ impl SegmentLoader<'_> {
         if loaded.log_end_offset == self.checkpointed || loaded.scanned_from.is_some() {
             return Ok(loaded);
         }
-        let (end, recovery_point) = (loaded.log_end_offset, self.checkpointed);
+        let end = loaded.log_end_offset;
+        let recovery_point = self.checkpointed;
         tracing::warn!(log = %self.storage.directory.display(), end, recovery_point, "checking a log that was closed cleanly but does not end at its recovery point");
         SegmentLoader { clean_shutdown: false, ..*self }.load_all(files)
     }
@@ -109,10 +109,13 @@ impl SegmentLoader<'_> {
     fn load_all(&self, files: &BTreeMap<Offset, u64>) -> Result<LoadedSegments, LogError> {
         let mut loaded = LoadedSegments::default();
         let mut rest: Vec<(Offset, u64)> = files.iter().rev().map(|(base, length)| (*base, *length)).collect();
-        let (mut cut, mut overlapping) = (None, Vec::new());
+        let mut is_truncated = false;
+        let mut overlapping = Vec::new();
         while let Some((base_offset, length)) = rest.pop() {
             if self.keeping.corrupt_segments && !loaded.segments.is_empty() && self.lacks_end(&loaded, base_offset)? {
-                loaded.segments.last_mut().into_iter().for_each(|previous| previous.is_incomplete = true);
+                if let Some(previous) = loaded.segments.last_mut() {
+                    previous.is_incomplete = true;
+                }
                 loaded.log_end_offset = base_offset;
             }
             if !loaded.segments.is_empty() && !self.continues(&loaded, base_offset)? {
@@ -121,7 +124,7 @@ impl SegmentLoader<'_> {
                     continue;
                 }
                 rest.push((base_offset, length));
-                cut = Some(());
+                is_truncated = true;
                 break;
             }
             if let Some(previous) = loaded.segments.last_mut() {
@@ -130,7 +133,7 @@ impl SegmentLoader<'_> {
             let next_base = rest.last().map(|(base, _)| *base);
             let whole = self.load_segment(&mut loaded, base_offset, length, next_base)?;
             if !whole {
-                cut = Some(());
+                is_truncated = true;
                 break;
             }
         }
@@ -139,7 +142,7 @@ impl SegmentLoader<'_> {
         }
         self.reject_wrong_epoch(&loaded)?;
         self.remove_overlapping(&mut loaded, &overlapping)?;
-        if cut.is_some() {
+        if is_truncated {
             self.remove_behind_cut(&mut loaded, &rest)?;
         }
         Ok(loaded)
@@ -177,7 +180,9 @@ impl SegmentLoader<'_> {
             Some(transactions) if end <= self.recovery_point => segment.transactions = transactions,
             _ => segment.discard_transaction_index(self.storage)?,
         }
-        (segment.size, segment.synced_size, segment.is_incomplete) = (length, 0, true);
+        segment.size = length;
+        segment.synced_size = 0;
+        segment.is_incomplete = true;
         segment.close_file();
         loaded.log_end_offset = end;
         loaded.segments.push(segment);
@@ -222,8 +227,8 @@ impl SegmentLoader<'_> {
                 self.keep_trusted(loaded, segment, next_offset, next_base.is_some())?;
                 return Ok(true);
             }
-            // The segment is not as intact as expected. Scan it as after a crash, which finds out
-            // whether flushed data is affected.
+            // The segment should be intact but has an invalid batch. Scan it as after a crash, which
+            // finds out whether flushed data is affected.
         }
         self.check_segment(loaded, base_offset, length, next_base)
     }
@@ -296,9 +301,11 @@ impl SegmentLoader<'_> {
             let path = segment.path(self.storage);
             if !whole && let Some(recovery_point) = self.protected_end(&path, position, next_offset, next_base)? {
                 if let Some(end) = next_base.filter(|end| self.keeping.corrupt_segments && *end > next_offset) {
-                    return Ok(self.keep_corrupt(loaded, segment, length, end).map(|()| true)?);
+                    self.keep_corrupt(loaded, segment, length, end)?;
+                    return Ok(true);
                 }
-                let (offset, reason) = (next_offset, problem.to_string());
+                let offset = next_offset;
+                let reason = problem.to_string();
                 return Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
             self.reject_wrong_epoch(loaded)?;
@@ -354,8 +361,11 @@ impl SegmentLoader<'_> {
         loop {
             let mut epochs: Vec<(LeaderEpoch, Offset)> = Vec::new();
             let mut epoch_comparison = loaded.epoch_comparison.clone();
-            let (mut is_transactional, mut has_producers) = (false, false);
-            let (mut passed, mut reported, mut expected) = (0, 0, base_offset);
+            let mut is_transactional = false;
+            let mut has_producers = false;
+            let mut passed = 0;
+            let mut reported = 0;
+            let mut expected = base_offset;
             let unread = Segment::unread(self.storage, base_offset, upto, self.now);
             let (segment, end, next_offset) =
                 unread.rebuild(self.storage, known, CheckDepth::Crc, interval, |header| {
@@ -391,12 +401,13 @@ impl SegmentLoader<'_> {
                     has_producers,
                 });
             }
-            (upto, first_problem) = (position, problem);
+            upto = position;
+            first_problem = problem;
         }
     }
 
-    /// Removes segments that overlap with the previous one, if another segment continues that one.
-    /// No log is written like this.
+    /// Removes segments that overlap with their predecessor, where another segment continues that
+    /// predecessor. Normal operation never produces such segments.
     fn remove_overlapping(
         &self,
         loaded: &mut LoadedSegments,
@@ -419,16 +430,17 @@ impl SegmentLoader<'_> {
             loaded.recovery.truncated_bytes += length;
             loaded.recovery.removed_segments += 1;
         }
-        // A cut between two segments can happen even if both were trusted.
+        // A truncation between two segments can happen even if both were trusted.
         loaded.scanned_from.get_or_insert(loaded.log_end_offset);
         Ok(())
     }
 
     /// Returns an error for a flushed batch with an impossible leader epoch. If the batch was not
-    /// flushed, reading it reports the damage.
+    /// flushed, reading it reports the corruption.
     fn reject_wrong_epoch(&self, loaded: &LoadedSegments) -> Result<(), LogError> {
         let Some(suspect) = loaded.epoch_comparison.corrupt() else { return Ok(()) };
-        let (offset, recovery_point) = (suspect.base_offset, self.recovery_point);
+        let offset = suspect.base_offset;
+        let recovery_point = self.recovery_point;
         if offset >= recovery_point {
             tracing::error!(segment = %suspect.segment.display(), offset, "a batch has a wrong leader epoch");
             return Ok(());
@@ -436,7 +448,8 @@ impl SegmentLoader<'_> {
         let reason = "the log never had its leader epoch there, says leader-epoch-checkpoint, \
                       which can be removed if the batch is to be believed"
             .to_owned();
-        let (path, position) = (suspect.segment.clone(), suspect.position);
+        let path = suspect.segment.clone();
+        let position = suspect.position;
         Err(LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason })
     }
 
@@ -445,13 +458,14 @@ impl SegmentLoader<'_> {
             Some(last) => (last.path(self.storage), last.size),
             None => (self.storage.directory.to_path_buf(), 0),
         };
-        let (offset, recovery_point) = (loaded.log_end_offset, self.recovery_point);
+        let offset = loaded.log_end_offset;
+        let recovery_point = self.recovery_point;
         LogError::CorruptBelowRecoveryPoint { path, position, offset, recovery_point, reason }
     }
 }
 
-/// Returns an error for a message from before v2, which has to be converted first. It is neither
-/// damage nor a torn tail, which would be cut off.
+/// Returns an error for a message from before v2, which has to be converted first. Such a message must
+/// not be treated as corruption or truncated as a torn tail.
 fn reject_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Result<(), LogError> {
     let file = storage.fs.open(path, OpenMode::Read).context("open", path)?;
     let end = file.length().context("read", path)?;

@@ -9,8 +9,8 @@ use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Renames this log's directory to `directory` and makes this log the successor of `original`,
-    /// whose records it must all have. It also takes what the records do not show: leader epochs
+    /// Renames this log's directory to `directory` and makes this log the successor of `original`, whose
+    /// records it must all have. This log also inherits the state that the records do not show: leader epochs
     /// without records, and producers whose batches are deleted. Durable after the next flush.
     ///
     /// # Errors
@@ -19,7 +19,7 @@ impl Log {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
         assert_eq!(bounds(self), bounds(original), "only a complete copy takes over");
-        // An earlier replica in this log directory may have left entries.
+        // An earlier replica in this log directory may have left journal entries.
         self.leave_journal()?;
         self.epochs = original.epochs.clone();
         self.epoch_version += 1;
@@ -35,7 +35,7 @@ impl Log {
         self.names_changed += 1;
         // The name of the directory has to be synced.
         self.is_new = true;
-        // Until then a crash brings the original back.
+        // Until the rename is synced, a crash brings the original back.
         self.flushed_offset = self.flushed_offset.min(original.synced_offset);
         // Flushes and compactions of the original must not be mistaken for those of this log.
         self.generation = self.generation.max(original.generation) + 1;

@@ -63,7 +63,8 @@ impl Log {
             self.take_offline_unless_transient(rolled)?;
         }
         self.flush(now)?;
-        let (segment, end) = (&self.segments[index], self.segments[index + 1].base_offset);
+        let segment = &self.segments[index];
+        let end = self.segments[index + 1].base_offset;
         let transactions = self.known_transactions(base_offset..end)?;
         Ok(Some(SegmentRepair::new(RepairTarget {
             storage: self.storage.clone(),
@@ -117,7 +118,8 @@ impl Log {
     /// Storage. The log goes offline, unless the error is transient: then it has the old segment.
     pub fn swap_repaired(&mut self, repair: &SegmentRepair, mut repaired: RepairedSegment) -> Result<bool, LogError> {
         self.check_online()?;
-        let (Some(index), Some(segment)) = (self.index_of(repair), repaired.segment.take()) else { return Ok(false) };
+        let Some(index) = self.index_of(repair) else { return Ok(false) };
+        let Some(segment) = repaired.segment.take() else { return Ok(false) };
         self.storage.reserve_files()?;
         self.forget_journalled(repair.target.offsets.end)?;
         let rebuilds = repair.target.is_incomplete || !repair.restores_original();
@@ -141,7 +143,7 @@ impl Log {
         let storage = self.storage.clone();
         // Flushes and compactions that are under way refer to the old file.
         self.generation += 1;
-        // After a crash, either file gets new indexes when the log is opened.
+        // Remove the indexes first, so that after a crash they are rebuilt for whichever segment file is in place.
         let [offset_index, time_index, _] = segment.index_paths(&storage);
         [offset_index, time_index].iter().try_for_each(|path| remove_if_there(&*storage.fs, path))?;
         storage.sync_directory()?;
@@ -159,13 +161,13 @@ impl Log {
         Ok(())
     }
 
-    /// The first batches that this log has of these offsets, up to about `max_bytes`, for the repair
-    /// of another replica.
+    /// Reads the first batches in `wanted`, up to about `max_bytes`, for the repair of another replica.
     ///
     /// # Errors
     /// As for [`Log::read`].
     pub fn read_range(&self, wanted: Range<Offset>, max_bytes: usize) -> Result<Option<CopiedRange>, ReadError> {
-        let (from, upto) = (wanted.start.max(self.log_start_offset), wanted.end.min(self.log_end_offset));
+        let from = wanted.start.max(self.log_start_offset);
+        let upto = wanted.end.min(self.log_end_offset);
         if from >= upto {
             return Ok(None);
         }
@@ -200,7 +202,7 @@ impl Log {
             if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
                 let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
                 let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
-                copy_range(fs, (&from, start..segment.size), (&to, &*file, 0))?;
+                copy_range(fs, &from, start..segment.size, &to, &*file, 0)?;
                 file.sync_data().context("write out", &to)?;
             }
         }

@@ -23,7 +23,7 @@ pub struct DeletedSegments {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentSpan {
     pub end: Offset,
-    /// Includes up to one index interval of earlier batches.
+    /// The size of the span. Includes up to one index interval of earlier batches.
     pub bytes: u64,
     /// The time that retention counts from.
     pub newest_ms: i64,
@@ -71,8 +71,8 @@ impl Log {
         Ok(self.take_offline_unless_transient(deleted)?)
     }
 
-    /// Starts a new segment if the active one has records older than `segment.ms`, or if it has to
-    /// be copied to the bucket before retention can remove it. Returns whether it did.
+    /// Starts a new segment if the active one has records older than `segment.ms`, or if it has to be
+    /// copied to object storage before retention can remove it. Returns whether it did.
     ///
     /// # Errors
     /// Storage. The log goes offline, unless the error is transient: then the active segment stays,
@@ -111,7 +111,8 @@ impl Log {
         if due > 0 {
             let new_start = self.segments.get(due).map_or(self.log_end_offset, |next| next.base_offset);
             deleted.bytes = self.segments[..due].iter().map(|segment| segment.size).sum();
-            (deleted.segments, deleted.expired) = (due, expired.min(due));
+            deleted.segments = due;
+            deleted.expired = expired.min(due);
             self.log_start_offset = self.log_start_offset.max(new_start);
             self.producers.close_deleted(self.log_start_offset);
             if self.epochs.truncate_from_start(self.log_start_offset) {
@@ -126,7 +127,8 @@ impl Log {
     fn count_due(&self, upto: Offset, now: WallTime) -> Result<(usize, usize), StorageError> {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
-        let (mut due, mut expired) = (0, 0);
+        let mut due = 0;
+        let mut expired = 0;
         for (i, segment) in self.segments.iter().enumerate().take(SEGMENTS_PER_STEP) {
             let next_base = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
             let is_active = i + 1 == self.segments.len();
@@ -141,7 +143,8 @@ impl Log {
                 break;
             }
             size -= segment.size;
-            (due, expired) = (due + 1, expired + usize::from(too_old));
+            due += 1;
+            expired += usize::from(too_old);
         }
         Ok((due, expired))
     }

@@ -25,7 +25,7 @@ const TRUSTED_BATCH_BYTES: usize = 16 << 20;
 /// has been truncated, or the segment replaced, since then.
 #[derive(Debug)]
 pub struct SegmentScrub {
-    /// From its base offset to that of the next segment, or to the log end offset.
+    /// From the segment's base offset to that of the next segment, or to the log end offset.
     pub offsets: Range<Offset>,
     pub is_active: bool,
     size: u64,
@@ -53,7 +53,8 @@ impl Log {
     pub fn begin_scrub(&self, offset: Offset) -> Result<SegmentScrub, StorageError> {
         self.check_online()?;
         let i = self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
-        let (segment, next) = (&self.segments[i], self.segments.get(i + 1));
+        let segment = &self.segments[i];
+        let next = self.segments.get(i + 1);
         Ok(SegmentScrub {
             offsets: segment.base_offset..next.map_or(self.log_end_offset, |next| next.base_offset),
             is_active: next.is_none(),
@@ -71,7 +72,8 @@ impl SegmentScrub {
     /// # Errors
     /// The segment cannot be read.
     pub fn run(&self, visit: &mut dyn FnMut(&BatchHeader) -> ControlFlow<()>) -> Result<ScrubVerdict, StorageError> {
-        let (base_offset, path) = (self.offsets.start, self.path.display());
+        let base_offset = self.offsets.start;
+        let path = self.path.display();
         let Some(file) = &self.files.batches else { return Ok(ScrubVerdict::Corrupt(format!("{path} is missing"))) };
         let mut offset_index = OffsetIndexCheck::new(self.files.offset_index.entries());
         let mut time_index = TimeIndexCheck::new(self.files.time_index.entries());
@@ -133,7 +135,8 @@ impl SegmentScrub {
     }
 }
 
-/// Each entry must have the last offset of a batch, and the position of that batch or of an earlier one.
+/// Validates an offset index. Each entry must have the last offset of a batch, and the position of that
+/// batch or of an earlier one.
 struct OffsetIndexCheck {
     entries: Peekable<vec::IntoIter<OffsetEntry>>,
     has_position: bool,
@@ -159,7 +162,8 @@ impl OffsetIndexCheck {
     }
 }
 
-/// Each entry must have an offset in a batch, and that batch's timestamp, which is the largest so far.
+/// Validates a time index. Each entry must have an offset in a batch, and that batch's timestamp, which
+/// is the largest so far.
 struct TimeIndexCheck {
     entries: Peekable<vec::IntoIter<TimeEntry>>,
     largest: i64,

@@ -23,14 +23,16 @@ impl Log {
         is_undeleted: impl FnOnce() -> bool,
     ) -> Result<(), AppendError> {
         let Ok(header) = BatchHeader::parse(batch) else { return Ok(()) };
-        let (producer_id, got) = (header.producer_id, header.base_sequence);
+        let producer_id = header.producer_id;
+        let got = header.base_sequence;
         let Some(entry) = self.producers.get(producer_id).filter(|entry| entry.epoch == header.producer_epoch) else {
             return Ok(());
         };
         if entry.last_data_offset().is_none_or(|last| self.epoch_of(last) == Some(epoch)) || !is_undeleted() {
             return Ok(());
         }
-        // Decides if the earlier records are gone: a restart begins at 0, with newer records.
+        // The fallback if the earlier batch cannot be read: a restart begins at sequence 0 with newer
+        // timestamps, and anything else is a retry.
         let is_likely_retry = got != 0 || header.max_timestamp <= entry.last_timestamp;
         match entry.duplicate_of(&header) {
             Some(earlier)
@@ -42,24 +44,24 @@ impl Log {
         Ok(())
     }
 
-    /// Whether the batch at `offset` has the same records as `batch`. `None` if it was deleted,
-    /// compacted or damaged.
+    /// Whether the batch at `offset` has the same records as `batch`. `None` if the stored batch is
+    /// deleted, compacted or corrupt.
     fn has_records_of(&self, offset: Offset, header: &BatchHeader, batch: &[u8]) -> Result<Option<bool>, AppendError> {
         let stored = match self.read(offset, 1, self.log_end_offset, true) {
             Ok(read) => read.chunks.concat(),
             Err(ReadError::OutOfRange { .. } | ReadError::Corrupt { .. }) => return Ok(None),
             Err(ReadError::Storage(error)) => return Err(error.into()),
         };
-        let is_intact = |earlier: &BatchHeader| {
-            earlier.base_offset == offset
-                && earlier.record_count == header.record_count
-                && !earlier.has_delete_horizon()
-        };
+        let Ok(earlier) = BatchHeader::parse(&stored) else { return Ok(None) };
+        if earlier.base_offset != offset || earlier.record_count != header.record_count || earlier.has_delete_horizon()
+        {
+            return Ok(None);
+        }
         // Some clients set new timestamps in a retry. At sequence 0, a duplicate is better than a loss.
         let ignores_time = header.base_sequence != 0;
-        Ok(BatchHeader::parse(&stored).ok().filter(is_intact).map(|earlier| {
-            (ignores_time || earlier.is_log_append_time() || earlier.base_timestamp == header.base_timestamp)
-                && stored.get(BATCH_HEADER_BYTES..earlier.size_in_bytes()) == batch.get(BATCH_HEADER_BYTES..)
-        }))
+        if !ignores_time && !earlier.is_log_append_time() && earlier.base_timestamp != header.base_timestamp {
+            return Ok(Some(false));
+        }
+        Ok(Some(stored.get(BATCH_HEADER_BYTES..earlier.size_in_bytes()) == batch.get(BATCH_HEADER_BYTES..)))
     }
 }

@@ -55,7 +55,8 @@ impl StoredBatches<'_> {
                 return Ok((good, Some(self.corrupt(at, source))));
             }
             good += header.size_in_bytes();
-            (self.expected, self.offset_is_confirmed) = (header.next_offset(), true);
+            self.expected = header.next_offset();
+            self.offset_is_confirmed = true;
         }
         Ok((good, None))
     }

@@ -40,8 +40,7 @@ pub(super) fn finish_swaps(
     for entry in &entries {
         logs.extend(base_offset_of(&entry.name, ".log").map(|base| (base, entry.length)));
     }
-    // Kafka renames several segments together, the newest first. They count only once all have been
-    // renamed.
+    // Kafka renames several segments together, the newest first. The swap is valid only once all have been renamed.
     let first_unfinished = bases(".log.cleaned").into_iter().min().unwrap_or(Offset::MAX);
     let announced = bases(".log.swap");
     for base_offset in announced.iter().copied().filter(|base| *base < first_unfinished) {
@@ -128,9 +127,8 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     })
 }
 
-/// Checks the end of a compacted segment. It replaces whole segments, never the active one, so
-/// another segment must follow. Ours continue without a gap; Kafka's, whose snapshots have no seal,
-/// may not.
+/// Checks the end of a compacted segment. Compaction replaces only whole sealed segments, so another segment
+/// must follow. Only Kafka's cleaner, whose snapshots have no seal, may leave a gap before the next segment.
 fn ends_where_another_begins(
     storage: &LogStorage,
     end: Offset,

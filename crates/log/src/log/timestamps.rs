@@ -18,7 +18,7 @@ type FoundRecord = (Offset, i64, LeaderEpoch);
 /// A segment as ListOffsets before Kafka 0.10.1 returns it.
 #[derive(Debug)]
 pub struct SegmentTime {
-    /// Its first offset, or the log start offset if that is higher.
+    /// The segment's first offset, or the log start offset if that is higher.
     pub start: Offset,
     pub is_empty: bool,
     storage: LogStorage,
@@ -57,7 +57,7 @@ impl Log {
     /// The first record whose timestamp is at least `timestamp`: offset, timestamp, leader epoch.
     ///
     /// # Errors
-    /// Damage or storage.
+    /// Corruption or storage.
     pub fn offset_for_timestamp(&self, timestamp: i64) -> Result<Option<(Offset, i64, LeaderEpoch)>, ReadError> {
         self.check_online()?;
         let mut after = None;
@@ -73,7 +73,7 @@ impl Log {
     /// The largest timestamp in the log and the first record that has it.
     ///
     /// # Errors
-    /// Damage or storage.
+    /// Corruption or storage.
     pub fn max_timestamp(&self) -> Result<Option<(Offset, i64)>, ReadError> {
         let mut search = LargestTimestamp::default();
         while let Some(scan) = self.next_scan(&mut search)? {
@@ -83,8 +83,8 @@ impl Log {
         Ok(self.offset_for_timestamp(largest)?.map(|(offset, timestamp, _)| (offset, timestamp)))
     }
 
-    /// The next segment that may have a larger timestamp than `search` has found. The caller scans
-    /// it without the log.
+    /// The next segment that may have a larger timestamp than `search` has found. The caller scans the
+    /// segment without the log's lock.
     ///
     /// # Errors
     /// Corruption or storage.
@@ -115,7 +115,7 @@ impl Log {
     /// does.
     ///
     /// # Errors
-    /// Damage or storage.
+    /// Corruption or storage.
     pub fn timestamp_lookup_without_waiting(
         &self,
         timestamp: i64,
@@ -153,8 +153,8 @@ impl Log {
         timestamp: i64,
     ) -> Result<Option<TimestampLookup>, ReadError> {
         let file = segment.reader(storage)?;
-        // Strictly before, because records with the same timestamp may precede the index
-        // entry's batch.
+        // Start at an index entry strictly before `timestamp`, because records with the same timestamp
+        // may precede the index entry's batch.
         let from = segment.floor_offset_for_timestamp(storage, &*file, timestamp.saturating_sub(1))?;
         let Some(found) = segment.find(storage, &*file, from.max(self.log_start_offset))? else { return Ok(None) };
         Ok(Some(TimestampLookup {
@@ -200,7 +200,8 @@ pub struct SegmentScan {
 }
 
 impl SegmentScan {
-    /// Waits for the disk, like [`TimestampLookup::find`].
+    /// The largest timestamp among the segment's records that are not deleted. Waits for the disk, like
+    /// [`TimestampLookup::find`].
     ///
     /// # Errors
     /// Corruption or storage.
@@ -224,7 +225,7 @@ impl SegmentScan {
         Ok(largest)
     }
 
-    /// For [`Log::is_still_valid`].
+    /// The lookup to pass to [`Log::is_still_valid`].
     pub fn lookup(&self) -> &TimestampLookup {
         &self.whole
     }
@@ -251,7 +252,7 @@ impl TimestampLookup {
     /// whether the result is still valid.
     ///
     /// # Errors
-    /// Damage or storage.
+    /// Corruption or storage.
     pub fn find(&self) -> Result<Option<FoundRecord>, ReadError> {
         self.scan(&mut |batch| {
             if batch.header().max_timestamp >= self.timestamp {
@@ -283,7 +284,7 @@ impl TimestampLookup {
             };
             let position = scanner.position();
             let corrupt = |source| ReadError::Corrupt { path: path.clone(), position, source };
-            // Check skipped batches, too: a damaged timestamp would lead to a wrong answer.
+            // Check skipped batches, too: a corrupt timestamp would lead to a wrong result.
             let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(corrupt)?;
             batch.check_crc().map_err(corrupt)?;
             if let Some(found) = visit(&batch).map_err(corrupt)? {

@@ -41,7 +41,7 @@ impl Log {
     /// `read_committed` consumer needs these in addition to the batches.
     ///
     /// # Errors
-    /// Storage, or an index file that was damaged after the log was opened.
+    /// Storage, or an index file that was corrupted after the log was opened.
     pub fn aborted_transactions(&self, from: Offset, upto: Offset) -> Result<Vec<AbortedTransaction>, ReadError> {
         self.check_online()?;
         Ok(self.find_aborted_transactions(&self.storage, from, upto)?)
@@ -262,7 +262,8 @@ impl Log {
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
-            // What recovery found is valid only until more is appended.
+            // Clear the flag, because recovery's finding that the segment has no producers holds only
+            // until the next append.
             let is_without_producers = std::mem::take(&mut self.segments[i].is_without_producers);
             if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
@@ -326,7 +327,7 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        // After a snapshot with a seal, the gap would count as a lost segment.
+        // Write no snapshot after a gap: its seal would make recovery treat the gap as a lost segment.
         if !segment.is_before_gap {
             let seal = segment.transactions.seal(&self.storage, base_offset)?;
             write_snapshot(&self.storage, end, &self.producers, seal)?;

@@ -98,9 +98,9 @@ impl Log {
         }
     }
 
-    /// Moves the log start offset up to `offset` (DeleteRecords, or the leader's start for a
-    /// follower) and removes the segments below it. It never moves down. If there are many, or the
-    /// disk is too full, some stay for [`Log::delete_segments_below_start`]. The caller checkpoints the new offset.
+    /// Advances the log start offset to `offset` (DeleteRecords, or the leader's start for a follower) and
+    /// removes the segments below it. The log start offset never decreases. If there are many segments, or the
+    /// disk is full, some stay for [`Log::delete_segments_below_start`]. The caller checkpoints the new offset.
     ///
     /// # Errors
     /// `OffsetOutOfRange` after the log's end, or storage.
@@ -212,7 +212,7 @@ impl Log {
     }
 
     fn drop_everything(&mut self, start_offset: Offset) -> Result<(), StorageError> {
-        // The newest first: after a crash the oldest part is left, and its start is unchanged.
+        // Segments are removed newest first, so a crash leaves a prefix of the log with the same log start offset.
         self.forget_past(-1, self.log_start_offset)?;
         self.remove_newest(0)?;
         self.restart_at(start_offset).map_err(StorageError::into_permanent)
@@ -222,7 +222,7 @@ impl Log {
     fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         if start_offset < self.log_start_offset {
-            // The old limit could only hide records of the new log.
+            // Lower the cap, or the old checkpointed log start offset would hide records of the new log.
             storage.sync_directory()?;
             self.cap(0, start_offset)?;
         }
@@ -231,7 +231,8 @@ impl Log {
         self.names_synced = self.names_changed;
         self.log_start_offset = start_offset;
         self.log_end_offset = start_offset;
-        (self.flushed_offset, self.synced_offset) = (start_offset, start_offset);
+        self.flushed_offset = start_offset;
+        self.synced_offset = start_offset;
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();

@@ -6,15 +6,15 @@ use super::state::ProducerState;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActiveProducer {
     pub id: ProducerId,
-    /// The latest epoch that it wrote in.
+    /// The latest epoch that the producer wrote in.
     pub epoch: ProducerEpoch,
-    /// The sequence number of its last record; -1 if the log has only a transaction marker of it.
+    /// The sequence number of the producer's last record; -1 if the log has only its transaction marker.
     pub last_sequence: i32,
-    /// When it was last active, ms since 1970.
+    /// When the producer was last active, ms since 1970.
     pub last_timestamp: i64,
-    /// Epoch of the coordinator that wrote its last transaction marker; -1 if there is none.
+    /// Epoch of the coordinator that wrote the producer's last transaction marker; -1 if there is none.
     pub coordinator_epoch: i32,
-    /// First offset of its open transaction; -1 if there is none.
+    /// First offset of the producer's open transaction; -1 if there is none.
     pub transaction_start: Offset,
 }
 

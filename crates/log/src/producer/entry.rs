@@ -33,9 +33,9 @@ pub(crate) struct ProducerEntry {
     pub(crate) epoch: ProducerEpoch,
     /// Epoch of the coordinator that wrote the last transaction marker; -1 if there is none.
     pub(crate) coordinator_epoch: i32,
-    /// The timestamp of its last batch, ms since 1970.
+    /// The timestamp of the producer's last batch, ms since 1970.
     pub(crate) last_timestamp: i64,
-    /// When the log received that batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
+    /// When the log received the last batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
     /// The offset of the last data batch, or of the last marker if this epoch has no data. It
     /// decides which producers are forgotten first, because unlike a time it is the same on every
@@ -104,7 +104,8 @@ impl ProducerEntry {
                 offset_delta: header.last_offset_delta,
             });
         }
-        (self.last_timestamp, self.seen_at) = (header.max_timestamp, seen_at);
+        self.last_timestamp = header.max_timestamp;
+        self.seen_at = seen_at;
         self.active_at = header.last_offset();
         if header.is_transactional() && self.transaction_start < 0 {
             self.transaction_start = header.base_offset;
@@ -115,7 +116,8 @@ impl ProducerEntry {
     pub(crate) fn end_transaction(&mut self, header: &BatchHeader, coordinator_epoch: i32, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);
         self.coordinator_epoch = self.coordinator_epoch.max(coordinator_epoch);
-        (self.last_timestamp, self.seen_at) = (header.max_timestamp, seen_at);
+        self.last_timestamp = header.max_timestamp;
+        self.seen_at = seen_at;
         self.transaction_start = -1;
         self.last_marker = header.last_offset();
         self.active_at = self.last_data_offset().unwrap_or(self.last_marker);

@@ -26,13 +26,14 @@ impl TransactionMarker {
 }
 
 impl ProducerState {
-    /// Checks Kafka's rules for markers. A marker of a producer without an open transaction is
-    /// valid: the coordinator names every partition that was added to the transaction, with records
-    /// or without, and repeats markers whose answer was lost.
+    /// Checks Kafka's rules for markers. A marker of a producer without an open transaction is valid:
+    /// the coordinator names every partition that was added to the transaction, with records or
+    /// without, and repeats markers whose response was lost.
     pub(crate) fn check_marker(&self, marker: &TransactionMarker) -> Result<(), AppendError> {
         let TransactionMarker { producer_id, producer_epoch, coordinator_epoch, bumps_epoch, .. } = *marker;
         let Some(entry) = self.get(producer_id) else { return Ok(()) };
-        let (current, got) = (entry.epoch.0, producer_epoch.0);
+        let current = entry.epoch.0;
+        let got = producer_epoch.0;
         // With `bumps_epoch`, records in the marker's own epoch belong to the next transaction, so
         // the marker is late.
         let is_late = bumps_epoch && got == current && (entry.transaction_start >= 0 || !entry.batches.is_empty());
@@ -40,7 +41,8 @@ impl ProducerState {
             return Err(AppendError::InvalidProducerEpoch { producer_id, current, got });
         }
         if coordinator_epoch < entry.coordinator_epoch {
-            let (current, got) = (entry.coordinator_epoch, coordinator_epoch);
+            let current = entry.coordinator_epoch;
+            let got = coordinator_epoch;
             return Err(AppendError::CoordinatorFenced { producer_id, current, got });
         }
         Ok(())

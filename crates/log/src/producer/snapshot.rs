@@ -1,10 +1,10 @@
 //! Kafka's producer snapshot, version 1: the version, a CRC-32C of the rest, and an array of
 //! producers with the last batch of each.
 //!
-//! Ours have one entry for each remembered batch of a producer, oldest first: after a leader has
-//! restarted, a client may repeat all five requests in flight. Kafka uses the last entry of each
-//! id, so it reads these files correctly. The producers are ordered by their last activity, because
-//! the entry of a producer without a batch has no offset that would show it.
+//! Our snapshots have one entry for each remembered batch of a producer, oldest first: after a leader
+//! has restarted, a client may repeat all five requests in flight. Kafka uses the last entry of each
+//! id, so it reads these files correctly. The producers are ordered by their last activity, because the
+//! entry of a producer without a batch has no offset that would show it.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
@@ -120,7 +120,8 @@ pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<ProducerSn
             if Offset::from_be_bytes([*a, *b, *c, *d, *e, *f, *g, *h]) != offset {
                 return Err("it belongs to another offset");
             }
-            let (length, crc) = (u32::from_be_bytes(*length), u32::from_be_bytes([*i, *j, *k, *l]));
+            let length = u32::from_be_bytes(*length);
+            let crc = u32::from_be_bytes([*i, *j, *k, *l]);
             (Some(TransactionSeal { length, crc }), decode_unreplicated(rest, offset)?)
         }
         None if trailer.is_empty() => (None, UnreplicatedTransactions::default()),

@@ -138,7 +138,8 @@ impl ProducerState {
         // An unknown producer may start at any sequence, because retention may have removed its
         // earlier batches (KIP-360).
         let Some(entry) = self.producers.get(&producer_id) else { return Ok(SequenceCheck::Next) };
-        let (current, got) = (entry.epoch.0, header.producer_epoch.0);
+        let current = entry.epoch.0;
+        let got = header.producer_epoch.0;
         if got < current {
             return Err(AppendError::InvalidProducerEpoch { producer_id, current, got });
         }
@@ -182,8 +183,8 @@ impl ProducerState {
         }
         let entry =
             self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::new(header.producer_epoch));
-        // A follower can receive an older epoch only from a log written before the producer was
-        // fenced. It changes nothing.
+        // A follower can receive an older epoch only from a log written before the producer was fenced.
+        // Such a batch does not change the producer state.
         if header.producer_epoch < entry.epoch {
             return None;
         }
@@ -211,7 +212,8 @@ impl ProducerState {
         if first_offset < 0 {
             return None;
         }
-        let (producer_id, last_offset) = (header.producer_id, header.last_offset());
+        let producer_id = header.producer_id;
+        let last_offset = header.last_offset();
         self.unreplicated.push(first_offset, last_offset);
         Some(CompletedTransaction { producer_id, first_offset, last_offset, is_aborted })
     }
@@ -238,7 +240,7 @@ impl ProducerState {
     /// See `Log::may_have_ended`.
     pub(crate) fn may_have_ended(&self, id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         match self.producers.get(&id) {
-            // The marker has raised the epoch, so a late batch is refused for its epoch anyway.
+            // The marker has raised the epoch, so a late batch is rejected for its epoch anyway.
             Some(_) if bumps_epoch => false,
             Some(entry) => entry.last_marker >= offset,
             None => self.forgotten_marker >= offset,

@@ -16,8 +16,8 @@ use crate::scanner::Scanned;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// The first consecutive valid batches that have some of these offsets and none after them, up to
-/// about `max_bytes`. Their leader epochs are not checked.
+/// Reads the first run of consecutive valid batches that end within `wanted`, up to about `max_bytes`.
+/// Leader epochs are not checked.
 ///
 /// # Errors
 /// Storage.
@@ -32,7 +32,8 @@ pub fn salvage(
             continue;
         }
         let Some(segment) = SegmentBytes::open(fs, &path, offsets, None)? else { continue };
-        let (mut batches, mut covered) = (Vec::new(), None::<Range<Offset>>);
+        let mut batches = Vec::new();
+        let mut covered = None::<Range<Offset>>;
         // The position and the offset after the previous valid batch.
         let mut previous = None::<(u64, Offset)>;
         segment.visit_valid(|position, header, bytes| {
@@ -79,18 +80,18 @@ pub fn last_salvageable_batch(
     Ok(last)
 }
 
-/// Keeps a segment, or its bytes from `cut_at` on, in `directory` if a batch there is valid or has its full length.
-/// Recovery is about to remove them, but they may have been acknowledged after the last checkpoint.
+/// Saves a segment, or its bytes from `cut_at` on, in `directory` if they include a valid or full-length batch.
+/// Recovery is about to remove these batches, but they may have been acknowledged after the last checkpoint.
 pub(crate) fn keep_truncated(
     storage: &LogStorage,
     directory: Option<&Path>,
     base_offset: Offset,
     cut_at: Option<u64>,
 ) -> Result<(), StorageError> {
-    let (Some(directory), fs, from) = (directory, &*storage.fs, Segment::log_path(storage, base_offset)) else {
-        return Ok(());
-    };
-    // With an end, even a single batch after the corrupt one is valid.
+    let Some(directory) = directory else { return Ok(()) };
+    let fs = &*storage.fs;
+    let from = Segment::log_path(storage, base_offset);
+    // An end below `Offset::MAX` makes the scan accept even a single batch after the corrupt one.
     let Some(segment) = SegmentBytes::open(fs, &from, base_offset..Offset::MAX - 1, None)? else { return Ok(()) };
     let position = cut_at.unwrap_or(0);
     let mut has_batch = matches!(segment.header_at(position)?, Scanned::Batch(_));
@@ -107,14 +108,14 @@ pub(crate) fn keep_truncated(
         remove_if_there(fs, &to)?;
         if cut_at.is_some() || fs.hard_link(&from, &to).is_err() {
             let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
-            copy_range(fs, (&from, position..segment.length), (&to, &*file, 0))?;
+            copy_range(fs, &from, position..segment.length, &to, &*file, 0)?;
             file.sync_data().context("write out", &to)?;
         }
         [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
     };
     match keep() {
         Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),
-        // The log would never open otherwise.
+        // Continue without the copy, or the log could never be opened on a full disk.
         Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
         Err(error) => return Err(error),
     }

@@ -17,7 +17,7 @@ use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
-/// The most invalid bytes that are examined at once.
+/// The most invalid bytes that are examined in one read.
 const MAX_EXAMINED_BYTES: u64 = 128 << 20;
 const LENGTH_FIELD: Range<usize> = 8..BATCH_PREFIX_BYTES;
 const MAGIC_POSITION: usize = 16;
@@ -66,7 +66,8 @@ impl<'a> SegmentBytes<'a> {
         mut visit: impl FnMut(u64, &BatchHeader, &Bytes) -> ControlFlow<()>,
     ) -> Result<(), StorageError> {
         let mut scanner = self.scanner(position, BLOCK_BYTES);
-        let (mut expected, mut is_searching) = (self.offsets.start, false);
+        let mut expected = self.offsets.start;
+        let mut is_searching = false;
         // Where the invalid batches since the last valid one end, by their offset deltas and by their
         // record counts. Either field may be the corrupt one.
         let mut claimed = None::<[Offset; 2]>;
@@ -82,7 +83,9 @@ impl<'a> SegmentBytes<'a> {
                     if visit(scanner.position(), &header, &bytes).is_break() {
                         break;
                     }
-                    (expected, is_searching, claimed) = (header.next_offset(), false, None);
+                    expected = header.next_offset();
+                    is_searching = false;
+                    claimed = None;
                     scanner.skip(&header);
                     continue;
                 }

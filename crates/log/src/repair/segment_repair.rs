@@ -96,9 +96,13 @@ impl SegmentRepair {
     /// # Errors
     /// Storage.
     pub fn scan(&mut self) -> Result<bool, StorageError> {
-        let (target, path) = (&self.target, self.path(""));
-        let (mut parts, mut corrupt) = (Vec::<Part>::new(), Vec::new());
-        let (mut expected, mut valid_end, mut length) = (target.offsets.start, 0, 0);
+        let target = &self.target;
+        let path = self.path("");
+        let mut parts = Vec::<Part>::new();
+        let mut corrupt = Vec::new();
+        let mut expected = target.offsets.start;
+        let mut valid_end = 0;
+        let mut length = 0;
         let file = SegmentBytes::open(&*target.storage.fs, &path, target.offsets.clone(), Some(&target.epochs))?;
         if let Some(file) = file {
             length = file.length;
@@ -108,10 +112,12 @@ impl SegmentRepair {
                     corrupt.push(valid_end..position);
                     parts.push(Part { offsets: expected..header.base_offset, content: Content::Missing });
                 }
-                (expected, valid_end) = (header.next_offset(), position + bytes.len() as u64);
+                expected = header.next_offset();
+                valid_end = position + bytes.len() as u64;
                 match parts.last_mut() {
                     Some(Part { offsets, content: Content::Intact(run) }) => {
-                        (offsets.end, run.end) = (expected, valid_end);
+                        offsets.end = expected;
+                        run.end = valid_end;
                     }
                     _ => parts.push(Part {
                         offsets: header.base_offset..expected,
@@ -125,14 +131,15 @@ impl SegmentRepair {
         if !target.is_before_gap || valid_end < length.max(target.size) {
             parts.push(Part { offsets: expected..target.offsets.end, content: Content::Missing });
         }
-        (self.parts, self.corrupt) = (parts, corrupt);
+        self.parts = parts;
+        self.corrupt = corrupt;
         self.drop_settled();
         let is_corrupt = self.target.is_incomplete || self.size() != self.target.size || !self.missing().is_empty();
         self.mark(is_corrupt);
         Ok(is_corrupt)
     }
 
-    /// Creates or removes the empty file that makes the next start report the segment again.
+    /// Creates or removes the empty file that makes the next startup report the segment again.
     pub(crate) fn mark(&self, is_corrupt: bool) {
         let storage = &self.target.storage;
         let path = storage.directory.join(format!("{:020}{CORRUPT_SUFFIX}", self.base_offset()));
@@ -177,7 +184,8 @@ impl SegmentRepair {
             return Ok(false);
         };
         let Some((end, records)) = self.verify(copy) else { return Ok(false) };
-        let (path, bytes) = (self.spool_path(), self.spooled..self.spooled + batches.len() as u64);
+        let path = self.spool_path();
+        let bytes = self.spooled..self.spooled + batches.len() as u64;
         let spool = self.target.storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
         spool.write_all_at(batches, bytes.start).context("write", &path)?;
         self.spooled = bytes.end;
@@ -194,7 +202,8 @@ impl SegmentRepair {
 
     /// The offset after the last batch and the number of records, if all batches are valid.
     fn verify(&self, copy: &CopiedRange) -> Option<(Offset, i64)> {
-        let (mut expected, mut records) = (copy.offsets.start, 0);
+        let mut expected = copy.offsets.start;
+        let mut records = 0;
         for batch in split_batches(copy.batches.clone(), false) {
             let batch = batch.ok()?;
             let header = batch.header();
@@ -206,7 +215,8 @@ impl SegmentRepair {
             if !is_valid {
                 return None;
             }
-            (expected, records) = (header.next_offset(), records + i64::from(header.record_count));
+            expected = header.next_offset();
+            records += i64::from(header.record_count);
         }
         Some((expected, records))
     }

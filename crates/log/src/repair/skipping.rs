@@ -1,4 +1,4 @@
-//! Gives up missing records, and keeps the outcome of the transactions that ended among them.
+//! Skips missing records, and keeps the outcome of the transactions that ended among them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -37,9 +37,9 @@ struct Commit {
 }
 
 impl SegmentRepair {
-    /// Gives up the missing records, which leaves gaps in the offsets. Transaction markers among them
-    /// are written again. Otherwise a replay of the log would leave their transactions open, or give
-    /// them the outcome of their producers' next ones.
+    /// Skips the missing records, which leaves gaps in the offsets. Lost transaction markers are
+    /// written again. Otherwise a replay of the log would leave a transaction open, or give it the
+    /// outcome of its producer's next transaction.
     ///
     /// # Errors
     /// Storage.
@@ -88,7 +88,9 @@ impl SegmentRepair {
                         return aborted.last_offset >= part.offsets.end;
                     }
                     let is_open = still_open.clone().any(|producer| producer.id == *id);
-                    commits.extend((!is_open).then_some(Commit { gap_start, producer_id: *id, epoch: *epoch }));
+                    if !is_open {
+                        commits.push(Commit { gap_start, producer_id: *id, epoch: *epoch });
+                    }
                     is_open
                 });
             }

@@ -25,10 +25,11 @@ pub(crate) fn written_end(
     offset: Offset,
     is_sealed: bool,
 ) -> Result<Option<Offset>, StorageError> {
-    // With an end, even a single batch after the invalid one is valid.
+    // An end below `Offset::MAX` makes the scan accept even a single batch after the invalid one.
     let Some(mut segment) = SegmentBytes::open(fs, path, offset..Offset::MAX - 1, None)? else { return Ok(None) };
     segment.unflushed_from = offset;
-    let (mut next_valid, mut end) = (None, offset);
+    let mut next_valid = None;
+    let mut end = offset;
     segment.visit_valid_from(position, |at, header, _| {
         if at > position {
             next_valid.get_or_insert(at);
@@ -43,7 +44,7 @@ pub(crate) fn written_end(
     let Some(header) = segment.invalid_header(position, offset)? else { return Ok(None) };
     let batch = segment.read(position..position + header.size_in_bytes() as u64)?;
     let is_corrupt = batch.len() == header.size_in_bytes() && is_corrupt(&batch, &header, position, offset, is_sealed);
-    // Either field may be the corrupt one.
+    // Use the smaller of the record count and the offset range, because either field may be corrupt.
     let records = header.record_count.min(header.last_offset_delta.saturating_add(1)).max(1);
     Ok(is_corrupt.then_some(offset + Offset::from(records)))
 }
@@ -53,7 +54,7 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     let first_length = SECTOR_BYTES - (position % SECTOR_BYTES as u64) as usize;
     let (first, rest) = bytes.split_at(first_length.min(bytes.len()));
-    // An offset begins with zeros, too.
+    // Zeros in the first sector may just be the high bytes of the batch's base offset.
     let lacks_first = is_zero(first) && !offset.to_be_bytes().starts_with(first);
     lacks_first || rest.chunks(SECTOR_BYTES).any(is_zero)
 }

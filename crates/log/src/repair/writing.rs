@@ -22,7 +22,7 @@ const COPY_BYTES: u64 = 1 << 20;
 pub struct RepairedSegment {
     storage: LogStorage,
     pub(crate) path: PathBuf,
-    /// Its indexes are still in memory. `None` once the log has it.
+    /// The segment, whose indexes are still in memory. `None` once the log has taken the segment.
     pub(crate) segment: Option<Segment>,
 }
 
@@ -37,8 +37,11 @@ impl Drop for RepairedSegment {
 /// Copies bytes of the file at `from` to a position in the file at `to`.
 pub(crate) fn copy_range(
     fs: &dyn FileSystem,
-    (from, bytes): (&Path, Range<u64>),
-    (to, target, position): (&Path, &dyn File, u64),
+    from: &Path,
+    bytes: Range<u64>,
+    to: &Path,
+    target: &dyn File,
+    position: u64,
 ) -> Result<(), StorageError> {
     let source = fs.open(from, OpenMode::Read).context("open", from)?;
     source.bypass_cache();
@@ -70,7 +73,7 @@ impl SegmentRepair {
                 Content::Fetched(bytes) => (self.spool_path(), bytes),
                 Content::Missing => return Err(invalid("batches are missing")),
             };
-            copy_range(&*storage.fs, (&from, bytes.clone()), (&path, &*file, size))?;
+            copy_range(&*storage.fs, &from, bytes.clone(), &path, &*file, size)?;
             size += bytes.end - bytes.start;
         }
         let Range { start, end } = self.target.offsets;
@@ -80,10 +83,12 @@ impl SegmentRepair {
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }
-        // Not named "sync", because nothing relies on this file yet.
+        // The error says "write out", not "sync", so that a full disk is a transient error: nothing
+        // relies on this file yet.
         file.sync_data().context("write out", &path)?;
 
-        let (mut segment, mut verified) = (Segment::unread(storage, start, size, now), 0);
+        let mut segment = Segment::unread(storage, start, size, now);
+        let mut verified = 0;
         if let Some(written) = SegmentBytes::open(&*storage.fs, &path, start..end, Some(&self.target.epochs))? {
             written.file.bypass_cache();
             written.visit_valid(|position, header, bytes| {
@@ -109,7 +114,7 @@ impl SegmentRepair {
         for bytes in &self.corrupt {
             let path = directory.join(format!("{:020}.log.{}", self.base_offset(), bytes.start));
             let file = fs.open(&path, OpenMode::Truncate).context("create", &path)?;
-            copy_range(fs, (&self.path(""), bytes.clone()), (&path, &*file, 0))?;
+            copy_range(fs, &self.path(""), bytes.clone(), &path, &*file, 0)?;
             file.sync_data().context("write out", &path)?;
         }
         [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))

@@ -10,15 +10,15 @@ use crate::error::{IoContext, StorageError};
 use crate::storage::LogStorage;
 use crate::tail_cache::CacheBudget;
 
-/// The most bytes and appends that are deferred in one segment. An append that exceeds this is
-/// written at once, together with the deferred ones.
+/// The most bytes and appends that are deferred in one segment. An append that exceeds this is written immediately,
+/// together with the deferred ones.
 const MAX_DEFERRED_BYTES: u64 = 8 << 20;
 const MAX_DEFERRED_APPENDS: usize = 1024;
 
-/// The conditions for leaving writes to a later flush.
+/// The conditions for deferring an append's write to a later flush.
 #[derive(Debug, Clone)]
 pub(crate) struct Deferral {
-    /// Smaller appends are written at once, unless earlier ones are deferred.
+    /// Smaller appends are written immediately, unless earlier ones are deferred.
     pub(crate) from_bytes: usize,
     /// Limits the deferred bytes of all logs that share it.
     pub(crate) budget: Option<Arc<CacheBudget>>,
@@ -75,7 +75,7 @@ impl Segment {
         }
         if let Some(pending) = &mut self.pending {
             pending.written(size);
-            // Kept while anything is unsynced, because a running flush may share it.
+            // `pending` is kept while anything is unsynced, because a running flush may share it.
             if pending.is_empty() && self.synced_size == self.size {
                 self.pending = None;
             }

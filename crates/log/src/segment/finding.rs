@@ -16,7 +16,7 @@ use crate::storage::LogStorage;
 pub(crate) struct FoundBatch {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
-    /// Whether the previous batch or an index entry confirms its offset. If not, it follows a gap.
+    /// Whether the previous batch or an index entry confirms this batch's offset. If not, the batch follows a gap.
     pub(crate) offset_is_confirmed: bool,
 }
 
@@ -41,7 +41,8 @@ impl Segment {
     /// Like [`Segment::floor_position`], but uses an index entry only if its batch confirms it.
     pub(crate) fn checked_floor_position(&self, storage: &LogStorage, offset: Offset) -> Result<u64, StorageError> {
         let Some((position, last_offset)) = self.floor(storage, offset)? else { return Ok(0) };
-        let (file, path) = (self.reader(storage)?, self.path(storage));
+        let file = self.reader(storage)?;
+        let path = self.path(storage);
         let mut scanner = BatchScanner::new(&*file, &path, position, self.size, LOOKUP_BLOCK_BYTES);
         Ok(scanner.seek_indexed(last_offset)?.map_or(0, |_| position))
     }
@@ -60,10 +61,9 @@ impl Segment {
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// Checks a batch that was found for `offset` after a gap. Compaction leaves gaps, but so does
-    /// damage that moved later batches forward. In the latter case the index disagrees, and the
-    /// order of offsets breaks somewhere in the rest of the segment. If the order holds up to the
-    /// end, the index is wrong.
+    /// Checks a batch that was found for `offset` after a gap. Compaction leaves gaps, but so does corruption that
+    /// moved later batches forward. In the latter case the index disagrees, and the order of offsets breaks somewhere
+    /// in the rest of the segment. If the order holds up to the end, the index is wrong.
     pub(crate) fn check_gap(
         &self,
         storage: &LogStorage,
@@ -89,7 +89,9 @@ impl Segment {
         let mut scanner = BatchScanner::new(file, &path, found.position, self.size, WALK_BLOCK_BYTES);
         let known = KnownBounds::from(header.base_offset);
         let walked = walk(&mut scanner, known, CheckDepth::Headers, |_, _| Ok(ControlFlow::Continue(())))?;
-        let Some(_) = walked.problem else { return Ok(()) };
+        if walked.problem.is_none() {
+            return Ok(());
+        }
         let what = "it follows a gap where the index has another batch";
         let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
         Err(FindError::Corrupt { path, position: found.position, source })
@@ -167,8 +169,7 @@ impl Segment {
         Ok(end)
     }
 
-    /// Checks the last batch below `offset`, because it may have contained `offset` before it was
-    /// damaged.
+    /// Checks the last batch below `offset`, because it may have contained `offset` before it was corrupted.
     pub(crate) fn check_batch_below(
         &self,
         storage: &LogStorage,
@@ -193,8 +194,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Searches from an index entry's batch on, or from the segment's start. Offsets that do not
-    /// increase are reported as damage.
+    /// Searches from an index entry's batch on, or from the segment's start. Offsets that do not increase are reported
+    /// as corruption.
     fn find_from(
         &self,
         file: &dyn File,
@@ -208,10 +209,11 @@ impl Segment {
         if let Some((_, last_offset)) = floor
             && scanner.seek_indexed(last_offset)?.is_none()
         {
-            // The loop reports what is wrong.
+            // The index entry does not match. Rescan from its position, so that the loop below reports the error.
             scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
         }
-        let (mut expected, mut last) = (self.base_offset, None);
+        let mut expected = self.base_offset;
+        let mut last = None;
         loop {
             let position = scanner.position();
             let header = match scanner.header()? {
@@ -234,7 +236,8 @@ impl Segment {
             if header.last_offset() >= offset {
                 return Ok(Some(FoundBatch { position, header, offset_is_confirmed }));
             }
-            (expected, last) = (header.next_offset(), Some((position, offset_is_confirmed)));
+            expected = header.next_offset();
+            last = Some((position, offset_is_confirmed));
             scanner.skip(&header);
         }
     }

@@ -42,7 +42,7 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     /// Size of all batches, including those that are not written yet.
     pub(crate) size: u64,
-    /// How many of these bytes are known to be durable in the file.
+    /// The number of bytes that are known to be durable in the segment file.
     pub(crate) synced_size: u64,
     /// Bytes from `synced_size` up to here are durable in the journal.
     pub(crate) journalled_size: u64,
@@ -64,7 +64,7 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
-    /// Whether an earlier process has found it to be corrupt.
+    /// Whether an earlier process has marked this segment as corrupt.
     pub(crate) is_marked_corrupt: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.
@@ -216,9 +216,8 @@ impl Segment {
             || last_offset - self.base_offset > i64::from(i32::MAX)
     }
 
-    /// `segment.ms` minus this segment's share of `segment.jitter.ms`, so that logs created
-    /// together do not all roll at once. The share is derived from the log's name and the base
-    /// offset and needs no randomness.
+    /// `segment.ms` minus this segment's share of `segment.jitter.ms`, so that logs created together do not all roll at
+    /// the same time. The share is derived from the log's name and the base offset and needs no randomness.
     pub(crate) fn lifetime_ms(&self, limits: &crate::LogConfig) -> i64 {
         let range = limits.segment_jitter_ms.min(limits.segment_ms);
         if range <= 0 {
@@ -278,7 +277,8 @@ impl Segment {
     /// Whether offsets are missing between batches or records. That is a sign of compaction and
     /// explains a gap after the segment.
     pub(crate) fn shows_compaction(&self, storage: &LogStorage) -> Result<bool, StorageError> {
-        let (mut expected, mut shows) = (self.base_offset, false);
+        let mut expected = self.base_offset;
+        let mut shows = false;
         self.visit_headers(storage, |header| {
             let is_whole = i64::from(header.record_count) == i64::from(header.last_offset_delta) + 1;
             shows |= header.base_offset != expected || !is_whole;
@@ -287,7 +287,7 @@ impl Segment {
         Ok(shows)
     }
 
-    /// Whether something is missing in the index files.
+    /// Whether the index files lack entries or may be stale.
     pub(crate) fn has_unwritten_indexes(&self) -> bool {
         self.index_is_new
             || self.offset_index.pending() > 0
@@ -338,7 +338,8 @@ impl Segment {
         self.file_to_write(storage)?.sync_data().context("sync", &path)?;
         self.file.synced();
         self.size = position;
-        (self.synced_size, self.journalled_size) = (position, 0);
+        self.synced_size = position;
+        self.journalled_size = 0;
         let base_offset = self.base_offset;
         match self.transactions.truncate(storage, base_offset, offset) {
             // The log restores its producers next, which rebuilds the index.
@@ -354,8 +355,8 @@ impl Segment {
             self.max_timestamp = time.timestamp;
             self.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
         }
-        // The time index may now end before the offset index does, because its entry pointed after
-        // the cut. So the scan starts at the batch of the last remaining timestamp.
+        // The time index may now end before the offset index does, because its entry pointed after the truncation
+        // point. So the scan starts at the batch of the last remaining timestamp.
         let from = match self.time_index.last() {
             Some(time) => self.checked_floor_position(storage, base_offset + i64::from(time.relative_offset))?,
             None => 0,
@@ -366,7 +367,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Cuts off bytes that recovery found to be invalid. The indexes have been built without them.
+    /// Truncates bytes that recovery found to be invalid. The indexes have been built without them.
     pub(crate) fn cut_tail(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
@@ -385,7 +386,8 @@ impl Segment {
     /// The file, for a write that has to be flushed.
     pub(crate) fn file_to_write(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         let file = self.file(storage)?;
-        // Set before the write. The file cannot be closed in between, because it is held here.
+        // The file is marked as unsynced before the write. The file cannot be closed in between, because it is held
+        // here.
         self.file.written();
         file.cache_writes(self.caches_writes);
         Ok(file)
@@ -448,7 +450,7 @@ impl Segment {
         Ok(self.modified(storage)?.max(self.max_timestamp))
     }
 
-    /// When its file was last written, ms since 1970.
+    /// The modification time of the segment file, in ms since 1970.
     pub(crate) fn modified(&self, storage: &LogStorage) -> Result<i64, StorageError> {
         let path = self.path(storage);
         match storage.fs.modified(&path) {

@@ -1,6 +1,6 @@
-//! Deferred writes: batches that are in the log but not yet in its file. A flush writes several of
-//! them at once, on a thread that may block. This does not weaken durability, because written
-//! batches are not durable before a flush either.
+//! Deferred writes: batches that are in the log but not yet in its file. A flush writes several of them together, on a
+//! thread that may block. This does not weaken durability, because written batches are not durable before a flush
+//! either.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -47,7 +47,7 @@ struct WriteState {
 
 impl SharedWriteState {
     fn lock(&self) -> MutexGuard<'_, WriteState> {
-        // The fields are set only after the operation that they describe.
+        // A poisoned lock is safe to use, because the fields are set only after the operation that they describe.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -65,7 +65,7 @@ impl DueWrites {
         self.pieces.iter().map(Bytes::len).sum()
     }
 
-    /// Writes what is not written yet. Does nothing if the log has already written or discarded it.
+    /// Writes the pieces that are not in the file yet. Does nothing if the log has already written or discarded them.
     pub(crate) fn write(&self, file: &dyn File) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
         if write_state.closed {
@@ -222,7 +222,8 @@ impl File for SegmentReader<'_> {
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }
-        let (mut read, mut skip) = (0, (offset - self.start) as usize);
+        let mut read = 0;
+        let mut skip = (offset - self.start) as usize;
         for DeferredAppend { bytes, .. } in &*self.pieces {
             let piece = &bytes[skip.min(bytes.len())..];
             skip = skip.saturating_sub(bytes.len());

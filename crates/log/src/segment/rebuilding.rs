@@ -14,7 +14,8 @@ use crate::storage::LogStorage;
 impl Segment {
     /// Checks all batches, which end at or before `end`. Returns the offset after the last one.
     pub(crate) fn check_batches(&self, storage: &LogStorage, end: Offset) -> Result<Offset, FindError> {
-        let (file, path) = (self.reader(storage)?, self.path(storage));
+        let file = self.reader(storage)?;
+        let path = self.path(storage);
         let mut scanner = BatchScanner::new(&*file, &path, 0, self.size, WALK_BLOCK_BYTES);
         let known = KnownBounds { end, end_is_certain: true, ..KnownBounds::from(self.base_offset) };
         let mut next_offset = self.base_offset;
@@ -28,12 +29,14 @@ impl Segment {
         }
     }
 
-    /// Indexes the batches again. They must have been checked. After an error the indexes have fewer
+    /// Rebuilds both indexes from the batches, which must have been checked. After an error the indexes have fewer
     /// entries, which only makes lookups slower.
     pub(crate) fn reindex(&mut self, storage: &LogStorage, index_interval_bytes: u64) -> Result<(), StorageError> {
         let largest = (self.max_timestamp, self.offset_of_max_timestamp);
-        (self.offset_index, self.time_index) = (SparseIndex::empty(), SparseIndex::empty());
-        (self.max_timestamp, self.index_is_new) = (NO_TIMESTAMP, true);
+        self.offset_index = SparseIndex::empty();
+        self.time_index = SparseIndex::empty();
+        self.max_timestamp = NO_TIMESTAMP;
+        self.index_is_new = true;
         let known = KnownBounds::from(self.base_offset);
         let walked = self.walk_from(storage, 0, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         if walked.is_err() {

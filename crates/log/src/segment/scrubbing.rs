@@ -41,8 +41,8 @@ impl Segment {
         storage: &LogStorage,
         index: &SparseIndex<E>,
     ) -> Result<IndexFile, StorageError> {
-        let (path, written_entries) =
-            (SparseIndex::<E>::path(storage, self.base_offset), index.len() - index.pending());
+        let path = SparseIndex::<E>::path(storage, self.base_offset);
+        let written_entries = index.len() - index.pending();
         let file = if written_entries > 0 { open_uncached(storage, &path)? } else { None };
         Ok(IndexFile { path, file, written_entries })
     }

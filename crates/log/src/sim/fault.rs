@@ -6,9 +6,9 @@ pub enum Survival {
     /// Nothing: the file has the content of the last sync.
     Lost,
     All,
-    /// Its first bytes, as after a torn write.
+    /// Only this many of the unsynced bytes survive, as after a torn write.
     Prefix(usize),
-    /// The length, but with zeros as content, as after delayed allocation.
+    /// The file keeps its length, but the unsynced bytes are zeros, as after delayed allocation.
     Zeros,
 }
 
@@ -39,7 +39,7 @@ pub enum FaultTarget {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FaultPlan {
     pub target: FaultTarget,
-    /// How many such operations succeed before the fault.
+    /// How many operations of the `target` kind succeed before the fault.
     pub skip: u64,
     pub fault: Fault,
 }

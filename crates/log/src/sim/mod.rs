@@ -112,7 +112,7 @@ impl MemoryFs {
         self.state().handles_rejected
     }
 
-    /// Limits how many files can be open at once; opening one more fails with `EMFILE`.
+    /// Limits how many files can be open at the same time; opening one more fails with `EMFILE`.
     pub fn set_handles_max(&self, handles: usize) {
         self.state().handles_max = handles;
     }
@@ -170,7 +170,8 @@ impl FileSystem for MemoryFs {
         let known_failures = state.file_mut(id)?.failed_write_backs.known_at_open();
         let life = state.life;
         drop(state);
-        let (state, writable) = (Arc::clone(&self.state), mode != OpenMode::Read);
+        let state = Arc::clone(&self.state);
+        let writable = mode != OpenMode::Read;
         Ok(Arc::new(MemoryFile { state, id, life, writable, known_failures, _handle: handle }))
     }
 
@@ -286,7 +287,8 @@ impl FileSystem for MemoryFs {
         state.check_power()?;
         state.directory(state.find(path)?)?;
         let handle = state.handle(path)?;
-        let (life, known_failures) = (state.life, state.failed_write_backs.known_at_open());
+        let life = state.life;
+        let known_failures = state.failed_write_backs.known_at_open();
         Ok(Arc::new(MemoryVolume { state: Arc::clone(&self.state), life, known_failures, _handle: handle }))
     }
 
@@ -437,7 +439,7 @@ impl File for MemoryFile {
         Ok(())
     }
 
-    /// Only counts against the capacity. If there is not enough space, all that is left is
+    /// Reserves capacity without changing the file's content. If there is not enough space, all that is left is
     /// allocated, as some file systems do.
     fn preallocate(&self, length: u64) -> io::Result<()> {
         let mut state = self.change(FaultTarget::Write)?;

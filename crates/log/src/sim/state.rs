@@ -169,7 +169,8 @@ impl FsState {
     pub(super) fn free(&self) -> u64 {
         let Some(capacity) = self.capacity else { return u64::MAX };
         // Removed files use no space, although a power cut may restore them.
-        let (mut taken, mut pending) = (0, vec![ROOT]);
+        let mut taken = 0;
+        let mut pending = vec![ROOT];
         while let Some(id) = pending.pop() {
             match self.inodes.get(&id) {
                 Some(Inode::File(content)) => taken += content.taken(),

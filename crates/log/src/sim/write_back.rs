@@ -11,7 +11,7 @@ use super::MemoryFs;
 #[derive(Debug, Default)]
 pub(super) struct FailedWriteBacks {
     count: u64,
-    /// How many of them have been reported to some handle.
+    /// How many failures have been reported to some handle.
     reported: u64,
 }
 

@@ -20,18 +20,18 @@ pub(super) struct Rule {
 }
 
 impl Rule {
-    /// `None` if the principal is of another type, which no caller has.
+    /// The user name in the ACL's principal. `None` for other principal types, which match no caller.
     fn user(&self) -> Option<&str> {
         self.acl.principal.strip_prefix(USER)
     }
 }
 
-/// The rules of one name and pattern type, ordered by the hashes of their users and by id. A search
-/// reads only the hashes, because the way to each user's name takes three pointers.
+/// The rules of one name and pattern type, ordered by the hashes of their users and by id. A search reads
+/// only the hashes, because reading a user name takes three pointer dereferences.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rules(Vec<(u64, Arc<Rule>)>);
 
-/// Every decision looks for the wildcard, so its hash is a constant.
+/// Hashes a user name. Every authorization looks up the wildcard, so its hash is a constant.
 fn hash(user: Option<&str>) -> u64 {
     user.filter(|user| *user != WILDCARD).map_or(0, |user| BuildHasherDefault::<DefaultHasher>::new().hash_one(user))
 }

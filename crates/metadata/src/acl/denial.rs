@@ -8,10 +8,10 @@ use raftsman_types::Caller;
 use super::entry::{Acl, WILDCARD};
 use super::permissions::{Operation, ResourceType};
 
-/// The most characters of a name that a line shows.
+/// The most characters of a name that a log line shows.
 const SHOWN: usize = 500;
 
-/// A right that a caller has asked for and lacks.
+/// A permission that a caller has asked for and lacks.
 #[derive(Debug, Clone, Copy)]
 pub struct Denial<'a> {
     pub caller: &'a Caller,
@@ -20,13 +20,13 @@ pub struct Denial<'a> {
     /// `None` if any resource of the type would have been enough.
     pub name: Option<&'a str>,
     pub cause: DenialCause<'a>,
-    /// `false` if the authorizer only logs, so that the request went on.
+    /// `false` if the authorizer only logs, so that the request was allowed.
     pub is_enforced: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DenialCause<'a> {
-    /// The node has no metadata yet, so only super users and its own principals have rights.
+    /// The node has no metadata yet, so only super users and its own principals have permissions.
     NotLoaded,
     Denied(&'a Acl),
     NotAllowed,
@@ -34,7 +34,8 @@ pub enum DenialCause<'a> {
 
 impl fmt::Display for Denial<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (operation, resource_type) = (self.operation, self.resource_type);
+        let operation = self.operation;
+        let resource_type = self.resource_type;
         let principal = self.caller.principal.to_string();
         let verb = if self.is_enforced { "refused" } else { "would refuse" };
         write!(f, "{verb} {} {operation:?} on ", quoted(&principal))?;
@@ -57,8 +58,8 @@ impl fmt::Display for Denial<'_> {
 }
 
 impl Denial<'_> {
-    /// The command that grants this right and no other. There is none for a name that the command
-    /// would read as a wildcard, or that the log cannot show as it is.
+    /// The command that grants this permission and no other. There is none for a name that the command would
+    /// read as a wildcard, or that the log cannot show as it is.
     fn command(&self, principal: &str) -> Option<String> {
         let name = self.name.unwrap_or("NAME");
         let is_exact = |text: &str| {
@@ -81,7 +82,7 @@ impl Denial<'_> {
     }
 }
 
-/// The text as one word of a POSIX shell.
+/// Quotes the text as one word for a POSIX shell, and shortens long text.
 fn quoted(text: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.:@/".contains(c);
     if !text.is_empty() && text.len() <= SHOWN && text.chars().all(is_plain) {

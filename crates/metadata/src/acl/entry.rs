@@ -6,15 +6,15 @@ use ipnet::IpNet;
 
 use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
-/// As a literal name, a host or a user's name: any.
+/// Matches any resource name (in a literal pattern), host or user.
 pub(crate) const WILDCARD: &str = "*";
-/// The only type of principal that logins yield.
+/// The prefix of the only principal type that authentication produces.
 pub(super) const USER: &str = "User:";
 
 /// Allows or denies a principal an operation on resources. ACLs are ordered by principal first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Acl {
-    /// With its type, as in `User:alice`.
+    /// The principal with its type, as in `User:alice`.
     pub principal: Arc<str>,
     pub resource_type: ResourceType,
     pub name: Arc<str>,
@@ -49,7 +49,7 @@ impl Acl {
         !matches!(Hosts::parse(host), Hosts::None)
     }
 
-    /// Whether the ACL is about this resource of its type.
+    /// Whether the ACL's pattern matches this resource name.
     pub fn covers(&self, name: &str) -> bool {
         match self.pattern_type {
             PatternType::Literal => *self.name == *name || *self.name == *WILDCARD,
@@ -57,7 +57,7 @@ impl Acl {
         }
     }
 
-    /// Whether the ACL is about this operation. Only an ALLOW implies other operations.
+    /// Whether the ACL applies to this operation. Only an ALLOW implies other operations.
     pub(super) fn includes(&self, operation: Operation) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
         let is_implied = matches!(

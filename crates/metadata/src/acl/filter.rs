@@ -1,8 +1,8 @@
 use super::entry::Acl;
 use super::permissions::{Operation, PatternType, Permission, ResourceType};
 
-/// Selects ACLs to describe or delete. The fields are those of Kafka's requests: a text that is
-/// `None` and the number [`AclFilter::ANY`] select everything.
+/// Selects ACLs to describe or delete. The fields are those of Kafka's requests: a string that is `None` and
+/// the code [`AclFilter::ANY`] select everything.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AclFilter<'a> {
     pub resource_type: i8,
@@ -20,7 +20,7 @@ impl AclFilter<'_> {
     pub const MATCH: i8 = 2;
 
     /// # Errors
-    /// Kafka's message if a number has no meaning.
+    /// Kafka's error message if a code is unknown.
     pub fn check(&self) -> Result<(), &'static str> {
         let is_pattern_known = (self.resource_type == Self::ANY
             || ResourceType::from_code(self.resource_type).is_some())

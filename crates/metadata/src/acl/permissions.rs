@@ -7,7 +7,8 @@ use raftsman_types::ErrorCode;
 use crate::numbered::numbered;
 
 numbered! {
-    /// The numbers are also the bits in fields of authorized operations. Only ACLs have `All`.
+    /// An ACL operation. Its code is also its bit position in the authorized-operations fields. `All` occurs
+    /// only in ACLs.
     Operation {
         All = 2 "ALL",
         Read = 3 "READ",
@@ -39,7 +40,7 @@ numbered! {
 }
 
 numbered! {
-    /// Whether an ACL's name is that of one resource, or the beginning of names (KIP-290).
+    /// Whether an ACL's name is an exact resource name or a prefix (KIP-290).
     PatternType {
         Literal = 3 "LITERAL",
         Prefixed = 4 "PREFIXED",
@@ -53,10 +54,9 @@ numbered! {
     }
 }
 
-/// What an operation is done to.
+/// The target of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource<'a> {
-    /// The cluster as a whole.
     Cluster,
     /// A topic, by name.
     Topic(&'a str),
@@ -70,7 +70,7 @@ pub enum Resource<'a> {
     User(&'a str),
 }
 
-/// A right that a kind of request needs.
+/// A permission that a kind of request needs.
 pub type Right = (Operation, ResourceType);
 
 impl fmt::Display for Resource<'_> {
@@ -99,7 +99,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// The name under which ACLs know the resource.
+    /// The resource's name in ACLs.
     pub fn name(self) -> &'a str {
         match self {
             Resource::Cluster => "kafka-cluster",
@@ -111,7 +111,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Kafka's error for a caller that lacks a right on such a resource.
+    /// Kafka's error for a caller that lacks a permission on such a resource.
     pub fn rejection(self) -> ErrorCode {
         match self {
             Resource::Cluster => ErrorCode::ClusterAuthorizationFailed,
@@ -122,7 +122,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Kafka's message for [`Resource::denial`].
+    /// Kafka's message for [`Resource::rejection`].
     pub fn rejection_message(self) -> &'static str {
         match self {
             Resource::Cluster => "Cluster authorization failed.",

@@ -17,7 +17,7 @@ pub struct Acls(Arc<Indexes>);
 struct Indexes {
     by_id: OrdMap<Uuid, Arc<Acl>>,
     by_principal: OrdMap<Arc<Acl>, Arc<Rule>>,
-    /// In the order of [`ResourceType::VALUES`].
+    /// One tree per resource type, in the order of [`ResourceType::VALUES`].
     by_name: [NameTree; ResourceType::VALUES.len()],
 }
 
@@ -25,7 +25,7 @@ struct Indexes {
 pub(crate) enum Verdict<'a> {
     Allowed,
     Denied(&'a Acl),
-    /// The resource has ACLs, but none for this.
+    /// The resource has ACLs, but none matches this user, host and operation.
     NotAllowed,
     NoAcl,
 }
@@ -56,7 +56,7 @@ impl Acls {
         self.0.by_id.iter().map(|(id, acl)| (*id, acl))
     }
 
-    /// The ACLs that a filter selects. Only one without a name and a principal visits all ACLs.
+    /// The ACLs that a filter selects. Only a filter without a name and a principal visits all ACLs.
     pub fn matching<'a>(&'a self, filter: AclFilter<'a>) -> impl Iterator<Item = (Uuid, &'a Arc<Acl>)> {
         let candidates: Box<dyn Iterator<Item = &'a Rule> + 'a> = match (filter.name, filter.principal) {
             (Some(name), _) => {
@@ -135,7 +135,7 @@ impl Acls {
     }
 }
 
-/// An operation of a user, whatever its resource.
+/// The user, address and operation of an authorization check.
 #[derive(Clone, Copy)]
 pub(crate) struct Asked<'a> {
     pub user: &'a str,
@@ -144,7 +144,7 @@ pub(crate) struct Asked<'a> {
 }
 
 impl Asked<'_> {
-    /// Whether one of the user's rules is about this operation and address.
+    /// Whether one of the user's rules applies to this operation and address.
     fn is_subject_of(self, rule: &Rule) -> bool {
         rule.acl.includes(self.operation) && rule.hosts.contain(self.address)
     }
@@ -156,7 +156,7 @@ impl PartialEq for Acls {
     }
 }
 
-/// Numbers the ACLs, for tests and benchmarks. Those of a cluster have random ids.
+/// Assigns sequential ids, for tests and benchmarks. A cluster's ACLs have random ids.
 impl FromIterator<Acl> for Acls {
     fn from_iter<I: IntoIterator<Item = Acl>>(all: I) -> Acls {
         let mut acls = Acls::default();

@@ -31,7 +31,6 @@ pub enum BrokerState {
     ControlledShutdown,
 }
 
-/// The registration of a broker.
 #[derive(Debug, Clone, PartialEq)]
 pub struct BrokerRegistration {
     pub id: BrokerId,
@@ -57,7 +56,7 @@ pub struct BrokerRegistration {
     pub boot_id: Arc<str>,
     /// The broker's `log.durability`, for topics without a `durability` of their own.
     pub log_durability: Durability,
-    /// Whether its file cordons all its log directories (`cordoned.log.dirs`).
+    /// Whether the broker's server.properties cordons all its log directories (`cordoned.log.dirs`).
     pub is_cordoned: bool,
 }
 

@@ -5,7 +5,7 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition, WallTime};
 
 use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, RemoteLog, Settings, TopicImage};
 
-/// A deleted topic that can be brought back. Brokers keep the files of its replicas meanwhile.
+/// A deleted topic that can still be undeleted. Brokers keep the files of its replicas until it expires.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeletedTopic {
     /// The topic at its deletion, except that brokers without the files are no
@@ -23,8 +23,7 @@ impl DeletedTopic {
         self.topic.partitions.iter().filter(|(_, state)| state.holders().is_empty()).map(|(index, _)| *index)
     }
 
-    /// The records that create the topic under this name, with the partitions that `state_of` makes
-    /// of the old ones.
+    /// The records that recreate the topic as `name`. `state_of` maps each partition's old state to its new state.
     pub fn to_records<'a>(
         &'a self,
         name: Arc<str>,
@@ -61,12 +60,12 @@ impl PartitionImage {
 }
 
 impl MetadataImage {
-    /// A partition of a deleted topic that can be brought back.
+    /// A partition of a deleted topic that can be undeleted.
     pub fn deleted_partition(&self, at: TopicIdPartition) -> Option<&Arc<PartitionImage>> {
         self.deleted_topics.get(&at.topic_id)?.topic.partition(at.partition)
     }
 
-    /// Whether a partition was deleted and brought back, so that it did not begin empty.
+    /// Whether a partition was undeleted, which means that its log did not start empty.
     pub fn is_undeleted(&self, at: TopicIdPartition) -> bool {
         self.undeleted.get(&at.topic_id).is_some_and(|partitions| at.partition < *partitions)
     }
@@ -92,7 +91,7 @@ impl MetadataImage {
         state.isr.retain(|id| *id != broker);
         state.elr.retain(|id| *id != broker);
         state.leader = state.leader.filter(|id| *id != broker);
-        // Either it is this broker, or it may lack records that this one had.
+        // The last known leader is either the dropped broker, or may lack records that the dropped broker had.
         state.last_known_leader = None;
     }
 }

@@ -18,7 +18,7 @@ pub struct Slowness {
     pub resource: SlowResource,
     /// The broker's flush time or scheduling delay.
     pub delay_ms: u32,
-    /// The median of the other brokers.
+    /// The median delay of the other brokers.
     pub peer_delay_ms: u32,
 }
 

@@ -1,7 +1,6 @@
-//! Tells two histories of the metadata apart. Versions alone cannot: metadata that was restored from
-//! a copy counts through the same versions again. Each such history begins with a controller's
-//! activation, so a version and the activation before it identify a state, as an offset and a leader
-//! epoch do in a partition.
+//! Detects divergent histories of the metadata. Versions alone are not enough, because metadata restored from a backup
+//! reuses them. Each new history begins with a controller's activation, so a version and the preceding activation
+//! identify a state, as an offset and a leader epoch do in a partition.
 
 use raftsman_types::{BrokerId, WallTime};
 
@@ -17,7 +16,7 @@ pub struct Activation {
     pub controller: BrokerId,
     /// The version that the activation created.
     pub epoch: u64,
-    /// Distinguishes activations with the same epoch. `None` below level 4.
+    /// Distinguishes activations with the same epoch. `None` below `raftsman.metadata.version` 4.
     pub time: Option<WallTime>,
 }
 
@@ -32,11 +31,11 @@ pub struct MetadataPosition {
 /// Where a [`MetadataPosition`] is, relative to an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ancestry {
-    /// In the image's history, as far as the image remembers it.
+    /// The position is in the image's history, as far as the image remembers that history.
     Contained,
     /// The image has not reached that version. The histories agree so far.
     Ahead,
-    /// In another history.
+    /// The position is in a different history.
     Diverged,
 }
 

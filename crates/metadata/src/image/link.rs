@@ -23,7 +23,7 @@ pub struct Link {
     /// The source topics that have grown since the link stopped copying them, with the number of offsets that
     /// were missing when the link found out. A change of this field does not raise the epoch.
     pub grown_topics: BTreeMap<String, i64>,
-    /// A change of this field does not raise the epoch either.
+    /// The group offsets that differ from the source's after a promotion. Changing them does not raise the epoch.
     pub moved_offsets: Vec<MovedOffset>,
 }
 
@@ -35,7 +35,8 @@ pub struct MovedOffset {
     pub partition: i32,
     /// Where the group stopped in the source.
     pub source_offset: Offset,
-    /// Whether the source has a later commit. Otherwise the application has moved here, and is ahead.
+    /// Whether the source has a later commit. Otherwise the application has moved to this cluster, and
+    /// its offset here is ahead.
     pub is_late: bool,
 }
 
@@ -71,8 +72,8 @@ impl fmt::Debug for SourceProperties {
     }
 }
 
-/// A topic that a link copies or has copied. It outlives the link, because a link in the opposite
-/// direction needs its `ends`.
+/// The state of a topic that a link copies or has copied. The state outlives the link, because a link
+/// in the opposite direction needs `ends`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mirror {
     pub link: Arc<str>,
@@ -82,13 +83,13 @@ pub struct Mirror {
     pub state: LinkState,
     /// Rises when the state changes or a user clears failures.
     pub epoch: i64,
-    /// By partition, or under [`Mirror::ALL_PARTITIONS`].
+    /// Why copying has stopped, by partition. A failure of the whole topic has the key [`Mirror::ALL_PARTITIONS`].
     pub failures: BTreeMap<i32, CopyFailure>,
     /// The copy has every tombstone that the source's compaction had processed by this time.
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// By partition. Empty unless the copy has a start position or was rewound.
+    /// Indexed by partition. Empty unless the copy has a start position or was rewound.
     pub offsets: Vec<MirrorOffsets>,
     /// Where copying ended in each partition. While adopting or rewinding, where each partition has to end.
     pub ends: Vec<MirrorEnd>,
@@ -112,8 +113,8 @@ pub struct MirrorEnd {
 pub struct MirrorOffsets {
     /// The source's records below this offset are not copied.
     pub start: Offset,
-    /// The `start` of the source, if that is a copy of this topic. The older records stay here
-    /// until the source's log start passes this offset.
+    /// The source topic's own `start`, if the source topic is itself a mirror of this topic. This
+    /// cluster keeps the older records until the source's log start offset passes this offset.
     pub source_start: Offset,
     /// A rewind copies the whole partition again if its log starts after this offset.
     pub needed_from: Offset,
@@ -155,7 +156,7 @@ fn may_be_same_topic(first: TopicId, second: TopicId) -> bool {
 }
 
 impl Link {
-    /// The promotion that a topic is part of. Its topics become writable together, or not at all.
+    /// The ID of the promotion that includes this topic. A promotion's topics become writable together, or not at all.
     pub fn promotion_of(&self, mirror: &Mirror) -> Option<i64> {
         const WHOLE_LINK: i64 = -1;
         match mirror.state {
@@ -187,12 +188,13 @@ impl Mirror {
         self.offsets.get(partition as usize).copied().unwrap_or_default()
     }
 
-    /// Whether a source topic of the same name can be the one that is copied. Kafka has topic IDs since 2.8.
+    /// Whether the source topic with this ID may be the mirrored topic. A zero ID matches any ID,
+    /// because Kafka has topic IDs only since 2.8.
     pub fn has_source(&self, topic_id: TopicId) -> bool {
         may_be_same_topic(self.source_topic_id, topic_id)
     }
 
-    /// Whether the link sets a topic setting. The others concern this cluster's brokers and disks.
+    /// Whether the link copies this topic setting. Settings that concern this cluster's brokers and disks stay local.
     pub fn follows_setting(key: &str) -> bool {
         let local = [
             topic::MIN_INSYNC_REPLICAS.name(),

@@ -41,7 +41,7 @@ pub struct MetadataImage {
     pub origin: Option<KafkaOrigin>,
     /// The active controller's `node.id` and the version at which it became active.
     pub controller: Option<(BrokerId, u64)>,
-    /// The latest activations since level 4 was finalized, oldest first.
+    /// The latest activations since `raftsman.metadata.version` 4 was finalized, oldest first.
     pub activations: Vector<Activation>,
     /// Finalized feature levels (KIP-584).
     pub features: OrdMap<Arc<str>, i16>,
@@ -57,19 +57,19 @@ pub struct MetadataImage {
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
     /// The partitions that are being reassigned.
     pub moving: OrdSet<TopicIdPartition>,
-    /// The partitions that have records in the bucket.
+    /// The partitions that have records in object storage.
     pub remote_logs: OrdMap<TopicIdPartition, Arc<RemoteLog>>,
-    /// The deleted topics that can be brought back.
+    /// The deleted topics that can be undeleted.
     pub deleted_topics: OrdMap<TopicId, Arc<DeletedTopic>>,
-    /// The topics that were brought back, with the number of partitions that they had then.
+    /// The undeleted topics, each with its partition count when it was undeleted.
     pub undeleted: OrdMap<TopicId, i32>,
-    /// Topics that are gone for good but still have objects in the bucket, with the time of their
-    /// deletion.
+    /// Permanently deleted topics that still have objects in object storage, with their deletion times.
     pub abandoned_prefixes: OrdMap<TopicId, WallTime>,
     /// The cluster links, by name.
     pub links: OrdMap<Arc<str>, Arc<Link>>,
     pub mirrors: OrdMap<TopicId, Arc<Mirror>>,
-    /// By link ID and topic name. An entry ends with its link, or when the link mirrors that name again.
+    /// Deleted mirror topics, by link ID and topic name. An entry is removed with its link, or when the
+    /// link mirrors that name again.
     pub deleted_mirrors: OrdMap<(Uuid, Arc<str>), Arc<DeletedMirror>>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
@@ -121,8 +121,8 @@ impl MetadataImage {
         of_type.map(|(resource, settings)| (&resource.name, settings))
     }
 
-    /// The text of a dynamic setting, by a name that a user has sent. Components read theirs with
-    /// typed getters, such as [`MetadataImage::topic_setting`].
+    /// The raw value of a dynamic setting, for keys that come from a request. Other code uses the typed
+    /// getters, such as [`MetadataImage::topic_setting`].
     pub fn config(&self, resource: &ConfigResource, key: &str) -> Option<&Arc<str>> {
         self.configs.get(resource).and_then(|settings| settings.get(key))
     }

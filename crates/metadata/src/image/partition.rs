@@ -6,7 +6,7 @@ use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch};
 pub enum RecoveryState {
     #[default]
     Recovered,
-    /// The leader was elected although it was not in the ISR. It is the only member of the ISR
+    /// The leader was elected although it was not in the ISR. The leader is the only member of the ISR
     /// until it reports that it has recovered.
     Recovering,
 }

@@ -2,26 +2,26 @@ use std::sync::Arc;
 
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
-/// What a partition's records in the bucket are for.
+/// The purpose of a partition's records in object storage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum RemoteLogUse {
-    /// Only restores read them. The replicas have the whole log.
+    /// The remote records are read only to restore the topic. The replicas have the whole log.
     #[default]
     Backup,
-    /// They are the older part of the log, and replicas may delete what is below `end`.
+    /// The remote records are the older part of the log. Replicas may delete their local records below `end`.
     Tiered,
-    /// The leader has to download them before it leads. Then they become a backup.
+    /// The leader has to download the remote records before it serves the partition. The usage then becomes `Backup`.
     Restoring,
 }
 
-/// The part of a partition's log that is in the bucket: a summary, and the name of the manifest that
-/// lists its objects.
+/// The part of a partition's log that is in object storage: a summary, and the name of the manifest
+/// that lists its objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RemoteLog {
     /// 1 at first, and one more after each [`RemoteLogChange::Replace`].
     pub version: u64,
     pub usage: RemoteLogUse,
-    /// Records below this offset are deleted. It may be above `end`.
+    /// Records below this offset are deleted. `start` may be above `end`.
     pub start: Offset,
     /// The offset after the last copied record.
     pub end: Offset,
@@ -29,8 +29,8 @@ pub struct RemoteLog {
     pub last_epoch: LeaderEpoch,
     /// The size of the copied batches.
     pub bytes: u64,
-    /// No copied record has a later timestamp. A piece without timestamps counts with the time of its
-    /// copy. -1 if nothing is copied.
+    /// An upper bound of the copied records' timestamps, or -1 if nothing is copied. For a piece
+    /// without timestamps, the time of the copy is used.
     pub max_timestamp: i64,
     /// `None` while nothing is copied.
     pub manifest: Option<Arc<str>>,
@@ -49,7 +49,7 @@ impl RemoteLog {
     }
 }
 
-/// What a partition's leader asks the controller for.
+/// A partition leader's request to the controller to change the remote log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteLogRequest {
     pub at: TopicIdPartition,
@@ -76,10 +76,16 @@ impl RemoteLogChange {
                 tiered.map(|log| Some(RemoteLog { start: log.start.max(*start), ..log.clone() }))
             }
             RemoteLogChange::Replace { based_on, .. } if *based_on != current.map_or(0, |log| log.version) => None,
-            RemoteLogChange::Replace { based_on, log } => Some(log.clone().map(|log| {
-                let floor = tiered.filter(|_| log.usage == RemoteLogUse::Tiered).map(|tiered| tiered.start);
-                RemoteLog { version: based_on + 1, start: floor.map_or(log.start, |floor| floor.max(log.start)), ..log }
-            })),
+            RemoteLogChange::Replace { based_on, log } => {
+                let Some(mut log) = log.clone() else { return Some(None) };
+                log.version = based_on + 1;
+                if let Some(tiered) = tiered
+                    && log.usage == RemoteLogUse::Tiered
+                {
+                    log.start = log.start.max(tiered.start);
+                }
+                Some(Some(log))
+            }
         }
     }
 }

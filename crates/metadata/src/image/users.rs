@@ -16,7 +16,7 @@ pub type TokenDigest = [u8; 32];
 pub struct DelegationToken {
     pub digest: TokenDigest,
     pub id: Arc<str>,
-    /// The user whose rights a login with the token gets.
+    /// The user whose permissions a client gets by authenticating with the token.
     pub owner: Arc<str>,
     pub requester: Arc<str>,
     pub renewers: Vec<Arc<str>>,
@@ -37,8 +37,8 @@ impl DelegationToken {
     }
 }
 
-/// All delegation tokens. Logins name a token by its id and requests by its HMAC; the digest
-/// follows from either, so one map serves both.
+/// All delegation tokens. SASL authentication identifies a token by its ID, and admin requests by its
+/// HMAC. The digest can be derived from either, so one map serves both.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct DelegationTokens {
     by_digest: OrdMap<TokenDigest, Arc<DelegationToken>>,

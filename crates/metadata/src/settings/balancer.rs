@@ -10,12 +10,12 @@ use crate::MetadataImage;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BalancerSettings {
     pub is_enabled: bool,
-    /// The partitions that it is moving. Others are moved by administrators.
+    /// The partitions that the balancer is reassigning, as opposed to those that administrators reassign.
     pub moves: BTreeSet<TopicPartition>,
 }
 
 impl BalancerSettings {
-    /// The limit of disks in percent, from the value that the cluster has for it, if any.
+    /// The maximum disk usage in percent: the cluster's value `set`, or else the default.
     pub fn max_disk_usage(set: Option<i32>) -> u64 {
         let percent = set.or_else(|| node::BALANCER_MAX_DISK_USAGE_PERCENT.default_value());
         percent.and_then(|percent| u64::try_from(percent).ok()).unwrap_or(100)
@@ -39,13 +39,13 @@ impl MetadataImage {
         }
     }
 
-    /// How full disks may get by the balancer's moves, in percent.
+    /// The disk usage, in percent, that the balancer's moves must not exceed.
     pub fn balancer_max_disk_usage(&self) -> u64 {
         BalancerSettings::max_disk_usage(self.cluster_setting(node::BALANCER_MAX_DISK_USAGE_PERCENT))
     }
 
-    /// The rate that applies to brokers without one of their own while the balancer moves
-    /// something, in bytes per second.
+    /// The replication throttle during the balancer's moves, in bytes per second. Applies to brokers
+    /// for which no rate is configured.
     pub(super) fn balancer_rate(&self) -> Option<i64> {
         self.cluster_setting(node::BALANCER_MOVES).filter(|moves| !moves.is_empty())?;
         let rate = node::BALANCER_THROTTLE_BYTES_PER_SECOND;

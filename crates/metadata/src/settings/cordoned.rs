@@ -11,9 +11,8 @@ impl MetadataImage {
         altered.or_else(|| node::CORDONED_LOG_DIRS.set_in(file)).unwrap_or(CordonedLogDirs::Listed(Vec::new()))
     }
 
-    /// Whether all log directories of a broker are cordoned, so that it gets no new replicas. Only
-    /// the broker knows the paths of its directories. It has checked those in its setting, so their
-    /// number is enough.
+    /// Whether all log directories of a broker are cordoned, so that it gets no new replicas. Only the broker knows the
+    /// paths of its directories. The broker has validated the paths in the setting, so comparing the counts is enough.
     pub fn is_cordoned(&self, broker: &BrokerRegistration) -> bool {
         match self.broker_setting(broker.id, node::CORDONED_LOG_DIRS) {
             Some(CordonedLogDirs::All) => true,

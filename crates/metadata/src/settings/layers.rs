@@ -64,8 +64,8 @@ impl ResolvedConfig {
 }
 
 impl MetadataImage {
-    /// The settings that DescribeConfigs returns if the request names none. Settings that are not
-    /// listed are included only if the topic has them.
+    /// The settings that DescribeConfigs returns if the request names none. Settings without
+    /// `is_listed` are included only if the topic overrides them.
     pub fn listed_topic_keys(&self, topic: &str) -> impl Iterator<Item = &'static ConfigKey> {
         let set = self.configs.get(&ConfigResource::topic(topic));
         let is_set = move |key: &ConfigKey| set.is_some_and(|set| set.contains_key(key.name));
@@ -126,7 +126,7 @@ impl MetadataImage {
         RetentionConflict::among(&self.default_layers(topic::RETENTION_MS.key(), broker, file))
     }
 
-    /// The layers of a topic's or group's setting, without its own. The first is in force.
+    /// The layers that a topic or group inherits for a setting. The first takes precedence.
     fn inherited_layers(
         &self,
         key: &ConfigKey,
@@ -158,7 +158,7 @@ impl MetadataImage {
             push(s, v, ConfigSource::DynamicDefaultBrokerConfig);
         });
         for synonym in key.synonyms {
-            // All nodes must agree on this setting, so files, which may differ, are ignored.
+            // All nodes must agree on this setting, so server.properties, which may differ, is ignored.
             if let Some(value) = file.get(synonym.name).and_then(|value| key.from_file(synonym, value))
                 && key.name != topic::MIN_INSYNC_REPLICAS.name()
             {
@@ -184,8 +184,8 @@ impl MetadataImage {
     /// Two settings contradict each other, or a broker might ignore one that protects the topic.
     pub fn check_topic_settings(&self, settings: &Settings, file: &StaticSettings) -> Result<(), InvalidConfig> {
         SchemaValidation::check_together(settings)?;
-        // Brokers that lack this level store the settings and check nothing. Once it is finalized,
-        // none of them can register.
+        // Brokers that do not support level 1 would accept the settings without validating schemas.
+        // Such brokers cannot register once the level is finalized.
         if SchemaValidation::of(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
             return Err(InvalidConfig::Conflict(format!(
                 "Brokers of earlier releases do not validate schemas. Upgrade all nodes, then run: kafka-features \
@@ -198,8 +198,8 @@ impl MetadataImage {
         })
     }
 
-    /// Checks that the default local retention does not exceed the default retention, for those of
-    /// the two limits (time and size) that have a broker setting for which `is_changed` holds.
+    /// Checks that the default local retention does not exceed the default total retention. The time limit and the size
+    /// limit are each checked only if `is_changed` is true for one of their broker settings.
     ///
     /// # Errors
     /// The local retention is larger.
@@ -251,7 +251,7 @@ impl MetadataImage {
         };
         let valid = TopicConfig::from_values(|key| match in_force(&layers(key)) {
             value if key.kind.allows(&value) => value,
-            // Switching tiered storage off would delete the records in the bucket.
+            // Switching tiered storage off would delete the records in object storage.
             _ if key.name == topic::REMOTE_STORAGE_ENABLE.name() => "true".into(),
             _ => key.default.unwrap_or_default().into(),
         });

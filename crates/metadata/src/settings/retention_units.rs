@@ -18,11 +18,12 @@ pub struct RetentionConflict {
 }
 
 impl RetentionConflict {
-    /// `layers` are those of `retention.ms`, the most specific first.
+    /// Finds a conflict among the layers of `retention.ms`, which are ordered from most to least specific.
     pub(super) fn among(layers: &[ResolvedConfig]) -> Option<RetentionConflict> {
         let synonyms = topic::RETENTION_MS.key().synonyms;
         let rank = |layer: &&ResolvedConfig| synonyms.iter().position(|synonym| synonym.name == &*layer.name);
-        let (first, finest) = (layers.first()?, layers.iter().min_by_key(rank)?);
+        let first = layers.first()?;
+        let finest = layers.iter().min_by_key(rank)?;
         (first != finest).then(|| RetentionConflict { coarser: first.clone(), finer: finest.clone() })
     }
 

@@ -107,7 +107,7 @@ proptest! {
                 prop_assert_eq!(authorizer.is_authorized(image, &caller, operation, Resource::Topic(topic)), expected);
             }
         }
-        // No ACL has a `z`, so these names reach all that a prefix or a wildcard alone allows.
+        // No ACL name contains `z`, so a name that ends in `z` matches only prefixed and wildcard ACLs.
         let names = acls.iter().flat_map(|acl| [acl.name.to_string(), format!("{}z", acl.name)]);
         let mut names = names.filter(|name| name != "*").chain(["z".to_owned()]);
         let expected = names.any(|name| model_allows(&acls, allows_if_no_acl, address, Write, &name));

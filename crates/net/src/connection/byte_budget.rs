@@ -17,7 +17,6 @@ pub struct ByteBudget {
 }
 
 impl ByteBudget {
-    /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Arc<ByteBudget> {
         Arc::new(ByteBudget {
             limit,
@@ -27,7 +26,7 @@ impl ByteBudget {
         })
     }
 
-    /// Whether the budget is used up. Then every charge but one has to wait.
+    /// Whether the budget is exhausted, in which case only one charge may grow.
     pub(crate) fn is_spent(&self) -> bool {
         self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit
     }
@@ -67,8 +66,7 @@ impl Charge {
         self.bytes
     }
 
-    /// Changes the charge to `bytes`. Returns false, and changes nothing, if the budget has no
-    /// room.
+    /// Changes the charge to `bytes`. Returns false, and changes nothing, if the budget does not allow that.
     pub(crate) fn try_resize(&mut self, bytes: usize) -> bool {
         if bytes <= self.bytes {
             self.resize(bytes);
@@ -86,8 +84,7 @@ impl Charge {
         true
     }
 
-    /// Changes the charge to `bytes` even if the budget has no room: for bytes that are already in
-    /// memory.
+    /// Changes the charge to `bytes` even beyond the budget, for bytes that are already in memory.
     pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes >= self.bytes {
             self.budget.used.fetch_add(bytes - self.bytes, Ordering::AcqRel);

@@ -11,16 +11,15 @@ use crate::stream::TLS_HANDSHAKE;
 const SMALLEST_READ: usize = 1 << 10;
 /// Buffer size of a busy connection until it knows the next frame's length.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
-/// Memory that is allocated at once for a frame if the sender has sent frames of half that length
-/// before.
+/// The maximum allocation ahead of a frame's bytes, for a sender that has already sent frames half this large.
 const MAX_TRUSTED_BYTES: usize = 1 << 20;
 /// Buffers up to this size are not charged to the budget.
 const FREE_BYTES: usize = MAX_FIRST_READ_BYTES;
 /// A frame's deadline is renewed each time this many bytes of it have arrived.
 const PROGRESS_BYTES: usize = 512 << 10;
-/// Required speed while the budget is used up and other connections wait for it.
+/// The minimum rate of a sender while the budget is exhausted and other connections wait for memory.
 const BYTES_PER_SECOND_WHEN_SPENT: usize = 1 << 20;
-/// Required speed of a first request.
+/// The minimum rate at which a connection's first request must arrive.
 const SLOWEST_FIRST_BYTES_PER_SECOND: usize = 64 << 10;
 /// Length of HTTP/2's preface: `PRI * HTTP/2.0` and `SM`, each followed by an empty line.
 const HTTP2_PREFACE_BYTES: usize = 24;
@@ -41,7 +40,6 @@ pub enum FrameError {
     TooLong {
         /// Length according to the frame.
         length: i32,
-        /// The limit.
         limit: usize,
     },
     /// Too short for a request header.
@@ -68,7 +66,7 @@ pub(crate) struct FrameReader {
 #[derive(Debug, Clone, Copy)]
 struct Pace {
     began: Instant,
-    /// When this number of bytes had arrived.
+    /// When the received size reached `bytes`.
     at: Instant,
     bytes: usize,
 }
@@ -92,7 +90,8 @@ impl FrameReader {
 
     /// Changes the allowed lengths of frames.
     pub(crate) fn set_limits(&mut self, min_frame: usize, max_frame: usize) {
-        (self.min_frame, self.max_frame) = (min_frame, max_frame);
+        self.min_frame = min_frame;
+        self.max_frame = max_frame;
     }
 
     /// Allows another protocol to begin, as on a new connection.
@@ -118,7 +117,8 @@ impl FrameReader {
         self.recharge();
         self.proven = length.max(self.proven - self.proven / 8);
         self.first = false;
-        let (now, bytes) = (Instant::now(), self.buffer.len());
+        let now = Instant::now();
+        let bytes = self.buffer.len();
         self.pace = (bytes > 0).then_some(Pace { began: now, at: now, bytes });
         Ok(Some((frame, charge)))
     }
@@ -141,7 +141,7 @@ impl FrameReader {
         }
     }
 
-    /// Makes room for more bytes. Returns false if the budget has no room now.
+    /// Grows the buffer for the next read. Returns false if the budget is exhausted.
     pub(crate) fn reserve(&mut self) -> bool {
         let received = self.buffer.len();
         let whole = self.announced().ok().flatten().map(|length| length + 4);
@@ -176,10 +176,12 @@ impl FrameReader {
 
     /// Notes that bytes have arrived.
     pub(crate) fn received(&mut self) {
-        let (now, bytes) = (Instant::now(), self.buffer.len());
+        let now = Instant::now();
+        let bytes = self.buffer.len();
         let pace = self.pace.get_or_insert(Pace { began: now, at: now, bytes });
         if bytes - pace.bytes >= PROGRESS_BYTES {
-            (pace.at, pace.bytes) = (now, bytes);
+            pace.at = now;
+            pace.bytes = bytes;
         }
     }
 
@@ -223,7 +225,7 @@ impl FrameReader {
         self.buffer.capacity() > FREE_BYTES
     }
 
-    /// Extends the deadline by a time in which this side did not read.
+    /// Extends the deadline by the time for which the server paused reading.
     pub(crate) fn forgive(&mut self, waited: Duration) {
         if let Some(pace) = &mut self.pace {
             pace.began += waited;

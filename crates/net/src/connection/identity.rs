@@ -15,16 +15,16 @@ use crate::provisional::ProvisionalAuth;
 use crate::sasl::{Authenticator, SaslServer, Step};
 use crate::stream::Stream;
 
-/// How long a client has to read the refusal of its login.
+/// How long a client has to read the response to a failed authentication.
 pub(crate) const REJECTION_LINGER: Duration = Duration::from_secs(1);
 
-/// Who the client of a connection is, and how far its login has come.
+/// The principal and the authentication state of a connection.
 pub(crate) struct Identity {
     caller: Caller,
     peer: Arc<Peer>,
     metrics: Arc<ListenerMetrics>,
     auth: AuthState,
-    /// Held until the client has logged in.
+    /// Held until the client has authenticated.
     pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
     is_rejection_sent: bool,
@@ -34,13 +34,13 @@ pub(crate) struct Identity {
 
 enum AuthState {
     None,
-    /// The client's first request after ApiVersions shows whether it logs in.
+    /// The client's first request after ApiVersions shows whether the client uses SASL.
     Optional(Arc<SaslServer>),
     Required(Box<Authenticator>, Arc<SaslServer>),
 }
 
 impl Identity {
-    /// A client that is `principal` unless a login is asked of it.
+    /// The client is identified as `principal`, unless it later authenticates with SASL.
     pub(crate) fn new(peer: &Arc<Peer>, principal: Principal, metrics: Arc<ListenerMetrics>) -> Identity {
         let caller = peer.caller(principal);
         Identity {
@@ -69,7 +69,7 @@ impl Identity {
         self.previous = Some(OfPreviousProtocol::count(&self.metrics, &self.peer));
     }
 
-    /// Notes that the client goes on without the login that was offered, if one was.
+    /// If SASL is optional, records that the client continues without it.
     pub(crate) fn skip_optional_authentication(&mut self) {
         if matches!(self.auth, AuthState::Optional(_)) {
             self.auth = AuthState::None;
@@ -81,12 +81,12 @@ impl Identity {
         &self.caller
     }
 
-    /// Whether the client has logged in, or does not have to.
+    /// Whether the client has authenticated, or does not have to.
     pub(crate) fn is_known(&self) -> bool {
         !matches!(&self.auth, AuthState::Required(authenticator, _) if authenticator.principal().is_none())
     }
 
-    /// Minimum and maximum length of frames while the client is not known.
+    /// The minimum and maximum frame length before authentication.
     pub(super) fn frame_limits(&self) -> Option<(usize, usize)> {
         match &self.auth {
             AuthState::Required(authenticator, _) => authenticator.frame_limits(),
@@ -94,7 +94,7 @@ impl Identity {
         }
     }
 
-    /// How long the connection stays open after a failed login.
+    /// How long the rejection of a failed authentication is delayed.
     pub(super) fn failure_delay(&self) -> Duration {
         match &self.auth {
             AuthState::Required(_, server) => server.failure_delay,
@@ -102,8 +102,8 @@ impl Identity {
         }
     }
 
-    /// After the answer that refuses a login, waits until the client closes or sends more.
-    /// kafka-python drops an answer that it reads together with the connection's end.
+    /// After an authentication error response, waits until the client closes or sends more. kafka-python drops a
+    /// response that it reads together with EOF.
     pub(super) async fn linger_after_rejection(&mut self, stream: &mut Stream) {
         if !self.is_rejection_sent {
             return;
@@ -115,7 +115,7 @@ impl Identity {
         let _ = timeout(REJECTION_LINGER, stream.read(&mut [0; 512])).await;
     }
 
-    /// Decides whether a frame belongs to the login.
+    /// Handles a frame that is part of authentication, and returns any other frame to be served.
     ///
     /// # Errors
     /// The client may not send this frame now.

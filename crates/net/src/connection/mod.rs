@@ -1,4 +1,4 @@
-//! One connection, from its first byte to its end.
+//! Serves one connection in Kafka's protocol.
 
 pub(crate) mod byte_budget;
 pub(crate) mod frame_reader;
@@ -38,17 +38,17 @@ use crate::{CloseReason, NetworkConfig, ResponseBudget};
 /// With this many unwritten bytes a connection starts no further request, so that a slow client
 /// only delays itself.
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
-/// Time for a closing connection to complete earlier requests and to write their answers.
+/// The time for a closing connection to complete earlier requests and write their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a client may leave its responses unread while a memory budget is exhausted.
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
 /// How often a connection that holds budget checks whether the budget is used up.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
-/// Time for a connection in a reserved place to begin HTTP/2, which only brokers do.
+/// The time for a connection in a slot reserved for brokers to begin HTTP/2 or send its first request.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
-/// Longest first request of a broker that uses Kafka's protocol.
+/// The maximum size of the first Kafka request in a slot reserved for brokers.
 const MAX_FIRST_OF_BROKER_BYTES: usize = 4 << 10;
-/// Rounds in one poll before the thread's other connections continue.
+/// The maximum number of rounds in one poll, before yielding to the thread's other connections.
 const MAX_ROUNDS: usize = 16;
 
 /// Prefix of the client id in requests that brokers send to each other in Kafka's protocol.
@@ -118,12 +118,11 @@ impl Shared {
 pub(crate) struct Admission {
     /// Whether the listener also speaks HTTP/2.
     pub(crate) takes_http2: bool,
-    /// Whether the connection uses a place that is reserved for brokers.
+    /// Whether the connection uses a slot that is reserved for brokers.
     pub(crate) brokers_only: bool,
 }
 
-/// The connection of one client: reads frames, has them answered, and writes the responses in
-/// order.
+/// A client connection: reads frames, dispatches them, and writes the responses in order.
 pub(crate) struct Connection {
     socket: Stream,
     dispatcher: Box<dyn ConnectionDispatcher>,
@@ -140,14 +139,13 @@ pub(crate) struct Connection {
     admission: Admission,
     opened: Instant,
     last_progress: Instant,
-    /// Since when this side does not read, because of its own limits.
+    /// When the server paused reading because of its own limits.
     paused: Option<Instant>,
     ending: Option<Ending>,
 }
 
-/// Whether a request comes from a broker, according to its client id. This is no proof of identity,
-/// and neither is the beginning of HTTP/2. It only keeps ordinary clients out of the reserved
-/// places.
+/// Whether a request comes from a broker, according to its client ID. Like the HTTP/2 preface, the client ID is no
+/// proof of identity, and only keeps ordinary clients out of the reserved slots.
 fn is_from_broker(frame: &Bytes) -> bool {
     let header = RequestHeader::decode(&mut Reader::new(frame.clone()));
     header.is_ok_and(|header| header.client_id.is_some_and(|name| name.starts_with(BROKER_CLIENT_PREFIX)))
@@ -157,7 +155,7 @@ fn is_from_broker(frame: &Bytes) -> bool {
 struct Ending {
     end: End,
     since: Instant,
-    /// The client has disconnected, so answers are not written.
+    /// Whether the client has disconnected, so that responses are discarded.
     deaf: bool,
 }
 
@@ -214,11 +212,11 @@ impl Connection {
         Poll::Pending
     }
 
-    /// Does everything that is possible now. Returns false if nothing was, and if everything that
-    /// could change that will wake the task.
+    /// Dispatches, polls, writes and reads once. Returns false if there was no progress, in which case all wakers are
+    /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
-        // Reading may find the end of the connection, after which no frame is taken any more.
+        // Dispatch all buffered frames before reading, because no frame is dispatched after EOF.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(responded) = self.pipeline.pop_complete() {
@@ -247,7 +245,7 @@ impl Connection {
         self.ending.as_ref().is_some_and(|ending| ending.deaf)
     }
 
-    /// Accepts no further request. The connection ends when the earlier ones are answered.
+    /// Stops accepting requests. The connection closes once the pending responses are sent.
     fn end(&mut self, end: End) {
         self.ending.get_or_insert_with(|| Ending { end, since: Instant::now(), deaf: false });
     }
@@ -268,7 +266,7 @@ impl Connection {
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
             && self.output.len() < MAX_UNWRITTEN_BYTES
-            // Before its login a client has one request at a time, which bounds its memory.
+            // An unauthenticated client gets one request at a time, which bounds its memory.
             && (self.identity.is_known() || (self.pipeline.is_empty() && self.output.is_empty()))
     }
 
@@ -322,7 +320,7 @@ impl Connection {
                 return Ok(());
             }
             Step::ResponseFuture(response) => self.pipeline.push(Dispatched::responded(response), charge),
-            // Clients try again as soon as they have the answer, so it is the answer that waits.
+            // Delay the response rather than the close, because clients retry as soon as they have the response.
             Step::Reject(Some(response), close) => {
                 self.pipeline.push(Dispatched::responded(response).after(self.identity.failure_delay()), charge);
                 self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
@@ -380,7 +378,7 @@ impl Connection {
                 true
             }
             Poll::Ready(Ok(_)) => {
-                // The client may have closed only its own direction and still wait for answers.
+                // The client may have half-closed the connection and still wait for responses.
                 self.end(End::Client);
                 true
             }
@@ -391,8 +389,8 @@ impl Connection {
         }
     }
 
-    /// Makes room to read. Returns false if the byte budget is used up; the task is woken when that
-    /// changes.
+    /// Reserves buffer space for a read. Returns false if the byte budget is exhausted; the task is woken when memory
+    /// is freed.
     fn reserve(&mut self, cx: &mut Context<'_>) -> bool {
         loop {
             if self.reader.reserve() {
@@ -452,7 +450,7 @@ impl Connection {
             let since = self.pipeline.muted_until().map_or(ending.since, |unmuted| unmuted.max(ending.since));
             return (since + LAST_REQUESTS_TIMEOUT, End::Client);
         }
-        // A client that waits for an answer, or is throttled, is not idle.
+        // A client that waits for a response, or is throttled, is not idle.
         let waits = !self.pipeline.is_empty() || self.pipeline.muted_until().is_some();
         let idle_since = if waits && self.output.is_empty() { Instant::now() } else { self.last_progress };
         let mut earliest = (idle_since + config.connections_max_idle, End::Idle(config.connections_max_idle));
@@ -465,7 +463,7 @@ impl Connection {
         if !self.output.is_empty() && (spent || self.shared.responses.is_exhausted()) {
             at_latest(self.last_progress + STALLED_WHEN_SPENT, End::Stalled);
         }
-        // The sender is not late while this side does not read because of its own limits.
+        // Receive timeouts do not apply while the server has paused reading.
         if self.paused.is_some() {
             return earliest;
         }
@@ -476,8 +474,8 @@ impl Connection {
                     at_latest(self.opened + BROKERS_FIRST_BYTES, End::FirstRequest(BROKERS_FIRST_BYTES));
                 }
                 Some(began) => at_latest(began + allowed + self.reader.earned_by_first(), End::FirstRequest(allowed)),
-                // Clients connect to every broker early and may have nothing to ask for a long
-                // time.
+                // Close silent connections only when slots are scarce, because clients connect to every broker early
+                // and may send nothing for a long time.
                 None if self.shared.limits.is_crowded() => at_latest(self.opened + allowed, End::Silent(allowed)),
                 None => {}
             }

@@ -10,10 +10,10 @@ use tokio::io::AsyncWrite;
 use crate::Reservation;
 use crate::stream::Stream;
 
-/// Pieces in one system call.
+/// The maximum number of chunks in one vectored write.
 const MAX_SLICES: usize = 64;
 
-/// Responses that are being sent, in order. Pieces are not copied; one system call writes several.
+/// The responses being sent, in order. Their chunks are written with vectored I/O, without copying.
 pub(crate) struct Output {
     chunks: VecDeque<Bytes>,
     length: usize,
@@ -70,8 +70,7 @@ impl Output {
         self.memory.resize(0);
     }
 
-    /// Writes as much as the socket accepts, and flushes after the last byte. It is pending if
-    /// there is no progress.
+    /// Writes as much as the socket accepts, and flushes after the last byte. Returns `Pending` without progress.
     pub(crate) fn poll_write<S: AsyncWrite + Unpin>(
         &mut self,
         socket: &mut S,

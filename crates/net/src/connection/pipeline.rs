@@ -8,7 +8,7 @@ use crate::CloseReason;
 use crate::connection::byte_budget::Charge;
 use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 
-/// The requests of one connection, from recognized to answered, in the order they came.
+/// The in-flight requests of one connection, in order of arrival.
 ///
 /// A request begins when every earlier one is complete (Kafka's mute). Requests that overlap
 /// (Produce) may begin while earlier ones of their kind wait: the first poll of each, which
@@ -37,7 +37,7 @@ impl Pipeline {
         self.muted_until
     }
 
-    /// Ends a mute whose time is over. Returns whether it did.
+    /// Unmutes the pipeline if the throttle time has passed. Returns whether the pipeline was unmuted.
     pub(crate) fn unmute(&mut self) -> bool {
         self.muted_until.take_if(|until| *until <= Instant::now()).is_some()
     }
@@ -66,9 +66,9 @@ impl Pipeline {
     /// responses by sending requests ahead.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>, mut space: usize) -> bool {
         let mut completed = false;
-        // Whether everything before the slot is complete; and whether everything incomplete may
-        // overlap.
-        let (mut all_complete, mut all_overlap) = (true, true);
+        // Whether all earlier requests are complete, and whether all incomplete ones allow overlapping.
+        let mut all_complete = true;
+        let mut all_overlap = true;
         for slot in &mut self.slots {
             if let Slot::Waiting { request, .. } = slot {
                 let may_begin = self.muted_until.is_none() && (all_complete || (request.overlaps && all_overlap));
@@ -85,7 +85,7 @@ impl Pipeline {
                     all_complete = false;
                     all_overlap &= *overlaps;
                 }
-                // The connection ends here: what comes behind is not begun.
+                // This error closes the connection, so later requests must not start.
                 Slot::Complete { reply: Err(_) } => break,
                 Slot::Complete { reply: Ok(Reply { frame: Some(frame), .. }) } => {
                     space = space.saturating_sub(frame.len())

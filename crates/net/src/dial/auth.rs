@@ -16,7 +16,6 @@ use crate::clock::wall_time;
 use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
 use crate::stream::Stream;
 
-/// Limit for a server's answers.
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
 /// The part of a session's lifetime after which it is renewed, as in Kafka's clients.
 const RENEWED_AFTER: f64 = 0.85;
@@ -63,17 +62,17 @@ impl SaslCredentials {
         }
     }
 
-    /// Blocks until the first OAuth token is there, if this login needs one. Otherwise the first
-    /// connection fetches it.
+    /// Blocks until the first OAuth token is fetched, if the mechanism needs one. Without this call, the first
+    /// connection fetches the token.
     ///
     /// # Errors
-    /// The provider gives none.
+    /// The provider returned no token.
     pub fn prepare(&self) -> Result<(), String> {
         if let Secret::Bearer(tokens, _) = &self.0 { tokens.prepare() } else { Ok(()) }
     }
 
-    /// The user that a server takes this login for. It is unknown for a delegation token, and until
-    /// an OAuth token is there.
+    /// The user name that these credentials authenticate as. `None` for a delegation token, and until an OAuth token
+    /// has been fetched.
     pub fn user_name(&self) -> Option<Arc<str>> {
         match &self.0 {
             Secret::Plain { name, .. } => Some(name.clone()),
@@ -89,8 +88,8 @@ impl SaslCredentials {
         (!account.is_token).then_some((&account.name, &account.password))
     }
 
-    /// Like [`PipelinedExchange::start`], for a stream with this login. The exchange logs in again
-    /// before the session ends.
+    /// Like [`PipelinedExchange::start`], for a stream that was authenticated with these credentials. The exchange
+    /// re-authenticates before the session expires.
     pub fn start_exchange(
         &self,
         stream: Stream,
@@ -117,7 +116,7 @@ impl SaslCredentials {
         })
     }
 
-    /// Returns when the session has to be renewed.
+    /// Runs the SASL exchange. Returns the time at which to re-authenticate, if any.
     async fn run(&self, connection: &mut impl Ask) -> io::Result<Option<Instant>> {
         let (mut auth, mut token) = self.begin().await?;
         let mechanism = self.mechanism();
@@ -132,7 +131,7 @@ impl SaslCredentials {
             }));
         }
         loop {
-            // The server's session begins no earlier.
+            // Measure the lifetime from before the request, because the server's session cannot start earlier.
             let asked = Instant::now();
             let response = connection.ask(&SaslAuthenticateRequest { auth_bytes: token.into() }, 1).await?;
             if response.error_code != ErrorCode::None.code() {
@@ -182,7 +181,7 @@ impl Renewal for Session {
 /// Authenticates on a new connection.
 ///
 /// # Errors
-/// The other side refuses the login, or does not speak SASL.
+/// The server rejects the credentials, or does not use SASL.
 pub(super) async fn authenticate(stream: Stream, auth: &SaslCredentials) -> io::Result<Stream> {
     let mut exchange = Exchange::new(stream, None, MAX_RESPONSE_BYTES);
     let renew_at = auth.run(&mut exchange).await?;

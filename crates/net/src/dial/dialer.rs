@@ -17,12 +17,11 @@ use tokio::time::timeout;
 
 use crate::stream::Stream;
 
-/// How long a lookup may take where addresses are known from before.
+/// How long to wait for a DNS lookup before using cached addresses.
 const USE_KNOWN_AFTER: Duration = Duration::from_millis(20);
-/// How long a connection may take at first, and at most: each attempt that was too short doubles
-/// it.
+/// The initial and maximum connect timeout. The timeout doubles after each attempt that times out.
 const CONNECT_TIMEOUTS: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(1200));
-/// More names than any cluster has; beyond it all are forgotten.
+/// The cache is cleared at this size, which exceeds the number of hosts in any cluster.
 const MAX_NAMES: usize = 4096;
 
 pub(super) static DIALER: LazyLock<Dialer> = LazyLock::new(|| Dialer::new(system_lookup));
@@ -33,7 +32,7 @@ fn system_lookup(host: &str) -> io::Result<Vec<IpAddr>> {
     Ok((host, 0).to_socket_addrs()?.map(|address| address.ip()).collect())
 }
 
-/// What is known of a name.
+/// The cached DNS state of a host name.
 #[derive(Debug, Default, Clone)]
 struct Name {
     is_lookup_running: bool,
@@ -44,7 +43,7 @@ struct Name {
 pub(super) struct Dialer {
     lookup: Lookup,
     names: Mutex<HashMap<String, watch::Sender<Name>>>,
-    /// By `host:port`, where connections take longer than the first limit.
+    /// The increased timeouts, by `host:port`, of peers for which an attempt has timed out.
     connect_timeouts: Mutex<HashMap<String, Duration>>,
 }
 
@@ -59,7 +58,7 @@ impl Dialer {
         Stream::new(TcpStream::connect(&*addresses).await?)
     }
 
-    /// Connects within a limit of time that grows with each attempt that was too short.
+    /// Connects with a timeout that grows after each attempt that times out.
     pub(super) async fn connect_in_time(&self, host: &str, port: u16) -> io::Result<Stream> {
         let key = format!("{host}:{port}");
         let (first, longest) = CONNECT_TIMEOUTS;
@@ -90,7 +89,7 @@ impl Dialer {
                 Err(_) => return Ok(known),
             }
         };
-        // The sender goes only if all names are forgotten.
+        // The sender is dropped only if the cache is cleared.
         let Name { addresses, error, .. } = found.map_err(io::Error::other)?;
         match error {
             Some(error) if addresses.is_empty() => Err(io::Error::other(format!("{host}: {error}"))),
@@ -110,15 +109,20 @@ impl Dialer {
             return Ok(receiver);
         }
         sender.send_modify(|name| name.is_lookup_running = true);
-        let (lookup, host, finished) = (self.lookup, host.to_owned(), sender.clone());
+        let lookup = self.lookup;
+        let host = host.to_owned();
+        let finished = sender.clone();
         let thread = std::thread::Builder::new().name("lookup".to_owned()).stack_size(256 << 10);
         let started = thread.spawn(move || {
             let found = lookup(&host);
             finished.send_modify(|name| {
                 name.is_lookup_running = false;
                 match found {
-                    Ok(addresses) => (name.addresses, name.error) = (addresses, None),
-                    // A resolver that fails says nothing about a node that was there before.
+                    Ok(addresses) => {
+                        name.addresses = addresses;
+                        name.error = None;
+                    }
+                    // Keep the cached addresses, because a DNS failure does not mean that the node has moved.
                     Err(error) => name.error = Some(error.to_string()),
                 }
             });

@@ -54,7 +54,7 @@ impl HttpClient {
     /// `label` names the server in the log.
     ///
     /// # Errors
-    /// What is wrong with the URL, which is not quoted, or with those settings.
+    /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.
     pub fn new(
         url: &str,
         label: &str,
@@ -80,8 +80,8 @@ impl HttpClient {
         Ok(HttpClient { uri, tls, limits })
     }
 
-    /// One attempt: POST with a body, else GET. `below` is an encoded path and query that continue
-    /// the URL's path. If it is empty, the URL itself is asked.
+    /// Sends a POST if there is a body, or else a GET, without retries. `below` is an encoded path and query to append
+    /// to the URL's path, and may be empty.
     pub fn send<'a>(
         &'a self,
         below: &'a str,
@@ -145,7 +145,8 @@ impl HttpClient {
 }
 
 async fn exchange(request: RequestBuilder, bytes_max: usize) -> Result<(StatusCode, Bytes), HttpError> {
-    let (mut response, mut body) = (request.send().await?, Vec::new());
+    let mut response = request.send().await?;
+    let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
         if body.len() + chunk.len() > bytes_max {
             return Err(HttpError { text: format!("the response exceeds {bytes_max} bytes"), is_final: false });
@@ -184,7 +185,7 @@ fn explain_tls(error: &(dyn Error + 'static)) -> Option<String> {
     }
 }
 
-/// The URL without its query, which may hold a key.
+/// Shows the URL without its query, which may contain a secret.
 impl fmt::Display for HttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.uri.to_string().split('?').next().unwrap_or_default())

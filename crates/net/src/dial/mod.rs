@@ -30,13 +30,13 @@ use crate::log_rate::log_failed_dial;
 use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
-/// How long the handshake and the login of a gRPC connection may take together.
+/// The timeout for a gRPC connection's TLS handshake and authentication together.
 const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// For gRPC connections, which are also opened by the threads of Raft and of heartbeats.
+/// Runs the handshakes of outgoing gRPC connections, so that they do not delay the Raft and heartbeat threads.
 static HANDSHAKES: HandshakeThreads = HandshakeThreads::for_dialling();
 
-/// What a listener requires before its protocol begins, with this side's credentials.
+/// The security protocol and credentials for connecting to a listener.
 #[derive(Debug, Clone)]
 pub enum Security {
     Plaintext,
@@ -81,13 +81,12 @@ impl Security {
     }
 }
 
-/// Connects to a host, given by name or address, and performs the handshake and the login that
-/// `security` has. Afterwards any protocol of the listener can begin. The caller sets the limit of
-/// time.
+/// Connects to a host name or address, and performs the TLS handshake and authentication that `security` requires.
+/// Afterwards any protocol of the listener can begin. The caller sets the timeout.
 ///
 /// # Errors
-/// The name is unknown, or none of its addresses takes the connection. A refused login or
-/// certificate is [`io::ErrorKind::PermissionDenied`].
+/// The name does not resolve, or none of its addresses accepts the connection. Rejected credentials or certificates
+/// yield [`io::ErrorKind::PermissionDenied`].
 pub fn connect<'a>(host: &'a str, port: u16, security: &'a Security) -> BoxFuture<'a, io::Result<Stream>> {
     Box::pin(async move { security.establish(DIALER.connect(host, port).await?, host, port).await })
 }
@@ -103,8 +102,8 @@ pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
 type Socket = TokioIo<Liveness<Stream>>;
 type Connecting = Pin<Box<dyn Future<Output = io::Result<Socket>> + Send>>;
 
-/// Like [`connect`], for an [`endpoint`] and with its own limits of time. A connection ends when
-/// nothing has arrived on it for `silence_limit`.
+/// Like [`connect`], for an [`endpoint`] and with built-in timeouts. A connection fails when nothing has arrived on it
+/// for `silence_limit`.
 pub fn connector(
     silence_limit: Duration,
     security: Security,
@@ -131,7 +130,7 @@ pub fn connector(
 /// The gRPC services at `host:port`. Connect with a [`connector`].
 ///
 /// # Errors
-/// It is no address.
+/// `address` is invalid.
 pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(format!("http://{address}"))?
         .tcp_nodelay(true)

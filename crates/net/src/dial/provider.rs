@@ -28,18 +28,17 @@ enum Location {
     Web(HttpClient),
 }
 
-/// How long a provider is waited for.
 #[derive(Debug, Clone, Copy)]
 pub struct ProviderTimeouts {
     pub connect_timeout: Duration,
     pub read_timeout: Duration,
-    /// The first pause between attempts at the node's start. Each is twice as long as the last.
+    /// The initial backoff between attempts at startup, which doubles after each attempt.
     pub backoff: Duration,
-    /// No such attempt begins after this time.
+    /// The total time for retries at startup.
     pub backoff_max: Duration,
 }
 
-/// The text names the provider, and has no secret.
+/// A failed request to a provider. The message names the provider and contains no secret.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{text}")]
 pub(crate) struct ProviderError {
@@ -58,7 +57,7 @@ impl Provider {
     /// `ssl` gives the values of `ssl.*` for https. Without a truststore, the system's is used.
     ///
     /// # Errors
-    /// What is wrong with the URL, which is not quoted, or with those settings.
+    /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.
     pub fn new(
         url: &str,
         ssl: impl Fn(&str) -> Option<String>,
@@ -88,7 +87,7 @@ impl Provider {
         ProviderError { is_final: false, ..self.unusable(why) }
     }
 
-    /// One attempt: POST with a request, else GET. Returns the answer's body.
+    /// Sends a POST if there is a `request`, or else a GET, without retries. Returns the response body.
     pub(crate) async fn ask(&self, request: Option<&TokenRequest>) -> Result<Bytes, ProviderError> {
         let client = match &self.location {
             Location::Web(client) => client,
@@ -117,8 +116,7 @@ impl Provider {
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })
     }
 
-    /// Blocks until `attempt` has succeeded, has failed permanently, or has timed out. It may
-    /// be called inside a runtime.
+    /// Blocks until `attempt` succeeds, fails permanently or times out. Safe to call inside a runtime.
     pub(crate) fn at_start<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
     where
         F: Future<Output = Result<T, ProviderError>>,
@@ -127,7 +125,8 @@ impl Provider {
             let runtime = current_thread().build();
             let runtime = runtime.map_err(|error| format!("cannot start a runtime for requests to {self}: {error}"))?;
             let backoff = Backoff { initial: self.timeouts.backoff.max(Duration::from_millis(1)), max: Duration::MAX };
-            let (began, mut pause) = (Instant::now(), backoff.initial);
+            let began = Instant::now();
+            let mut pause = backoff.initial;
             loop {
                 let error = match block_on(&runtime, attempt()) {
                     Ok(result) => return Ok(result),

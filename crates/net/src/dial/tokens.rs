@@ -13,11 +13,11 @@ use crate::clock::{time_until, wall_time};
 
 /// The part of a token's life after which it is replaced.
 const REPLACED_AFTER: f64 = 0.8;
-/// How long a login waits for a new token if the old one is still valid.
+/// How long authentication waits for a new token while the old token is still valid.
 const WAIT_IF_VALID: Duration = Duration::from_secs(1);
-/// The least time between two requests. Nodes dial many times a second while a peer is down.
+/// The minimum time between two token requests. Nodes reconnect many times a second while a peer is down.
 const REQUEST_PAUSE: Duration = Duration::from_secs(1);
-/// How long a token is kept at least, although a server has refused it.
+/// The age at which a token is replaced if a server has rejected it.
 const KEPT_IF_REJECTED: Duration = Duration::from_secs(10);
 
 /// Where a client's tokens come from.
@@ -48,7 +48,7 @@ impl Tokens {
         Tokens { source, held: Mutex::default(), last_request: tokio::sync::Mutex::default() }
     }
 
-    /// Blocks until the first token is there.
+    /// Blocks until the first token is fetched.
     pub fn prepare(&self) -> Result<(), String> {
         self.source.provider.at_start(|| self.request()).map(drop)
     }
@@ -57,7 +57,7 @@ impl Tokens {
         self.held.lock().as_ref()?.token.subject.clone()
     }
 
-    /// A server has refused the token, perhaps because the provider has withdrawn its key.
+    /// Schedules an early refresh after a server rejected the token, perhaps because its signing key was revoked.
     pub fn replace_soon(&self) {
         if let Some(held) = self.held.lock().as_mut() {
             held.kept_for = held.kept_for.min(KEPT_IF_REJECTED);
@@ -70,8 +70,7 @@ impl Tokens {
             Some(held) if held.since.elapsed() < held.kept_for => return Ok(held.token),
             held => held.map(|held| held.token),
         };
-        // A task of its own, so that a slow provider's answer serves the next login if this one
-        // has given up.
+        // Spawn a task, so that a slow provider's response serves the next authentication if this one times out.
         let tokens = self.clone();
         let requested = tokio::spawn(async move { tokens.request_unless_recent().await });
         let Some(valid) = valid else { return Ok(requested.await??) };

@@ -22,8 +22,8 @@ use self::wire::{Encoder, correlate, decode, read_frame, write_frame};
 use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
-/// A connection for one request at a time. The caller sets the limit of time, usually one for
-/// connecting and asking together.
+/// A connection for one request at a time. The caller sets the timeout, usually covering both the connect and the
+/// request.
 pub struct Exchange {
     stream: Stream,
     encoder: Encoder,
@@ -35,7 +35,7 @@ impl Exchange {
         Exchange { stream, encoder: Encoder::new(client_id), response_bytes_max }
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for the response.
     ///
     /// # Errors
     /// After [`ExchangeError::Io`], or if the future is dropped, the connection cannot be used
@@ -53,7 +53,7 @@ impl Exchange {
         Box::pin(async move {
             let (correlation_id, frame) = self.encoder.encode(key, request, version)?;
             write_frame(&mut self.stream, frame).await?;
-            // Most answers are small, and what is decoded from one keeps its buffer.
+            // Start small: most responses are short, and a decoded response keeps its whole buffer alive.
             let mut buffer = BytesMut::with_capacity(512);
             let response = read_frame(&mut self.stream, &mut buffer, self.response_bytes_max).await?;
             if !buffer.is_empty() {
@@ -63,8 +63,7 @@ impl Exchange {
         })
     }
 
-    /// Whether the server has closed the connection, or sent something without a request, or the
-    /// login's session is about to end.
+    /// Whether the server has closed the connection or sent unsolicited data, or the SASL session is about to expire.
     pub fn is_broken(&mut self) -> bool {
         !self.stream.is_quiet() || self.stream.renew_session_at.is_some_and(|due| due <= Instant::now())
     }
@@ -85,7 +84,7 @@ impl Ask for Exchange {
 pub struct ServedVersions(HashMap<i16, RangeInclusive<i16>>);
 
 impl ServedVersions {
-    /// The version of ApiVersions that every server answers, without flexible fields.
+    /// The version of ApiVersions that every server supports, without flexible fields.
     pub const REQUEST_VERSION: i16 = 2;
 
     pub fn new(response: &ApiVersionsResponse) -> ServedVersions {

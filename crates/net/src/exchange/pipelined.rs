@@ -13,11 +13,10 @@ use super::wire::{Encoder, ExchangeError, correlate, decode, read_frame, write_f
 use crate::runtime::{BoxFuture, boxed};
 use crate::stream::Stream;
 
-/// Requests that may wait for their answers at the same time.
+/// The maximum number of requests that wait for responses.
 const IN_FLIGHT: usize = 64;
 
-/// A connection that many callers share. Requests are sent in the order of the calls, and answered
-/// in that order.
+/// A connection that many callers share. Requests and responses keep the order of the calls.
 ///
 /// Two tasks own the halves of the stream. So dropping the future of a call never leaves a part of
 /// a frame on the wire.
@@ -63,10 +62,10 @@ impl PipelinedExchange {
         self.outgoing.is_closed() || self.tasks.iter().any(JoinHandle::is_finished)
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for the response.
     ///
     /// # Errors
-    /// A timeout closes the connection, because a missing answer blocks all later ones.
+    /// A timeout closes the connection, because a missing response blocks all later responses.
     pub async fn ask<R: Request>(
         &self,
         request: &R,
@@ -99,7 +98,7 @@ impl PipelinedExchange {
         })
     }
 
-    /// Sends a request that the server does not answer (Produce with acks=0).
+    /// Sends a request that gets no response (Produce with acks=0).
     pub async fn send_without_response<R: Request>(&self, request: &R, version: i16) -> Result<(), ExchangeError> {
         self.send(R::KEY, request, version, None).await.map(|_| ())
     }
@@ -136,7 +135,7 @@ impl Drop for PipelinedExchange {
 struct Sender<W> {
     socket: W,
     expected: mpsc::Sender<oneshot::Sender<Bytes>>,
-    /// For the requests of a [`Renewal`].
+    /// Encodes the re-authentication requests of a [`Renewal`].
     encoder: Encoder,
 }
 
@@ -145,7 +144,7 @@ impl<W: AsyncWrite + Unpin + Send> Sender<W> {
     async fn write_all(mut self, mut frames: mpsc::Receiver<Outgoing>, mut renewal: impl Renewal) {
         while let Some(outgoing) = frames.recv().await {
             if let Err(error) = renewal.renew_if_due(&mut self).await {
-                // The caller connects again, and learns the reason from that login.
+                // The caller reconnects, and gets the error from the new connection's authentication.
                 tracing::debug!("a session was not renewed: {error}");
                 return;
             }
@@ -172,8 +171,8 @@ impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
     }
 }
 
-/// Reads answers and gives each to the caller that waits longest. When the connection ends, the
-/// remaining callers notice that their sender is dropped.
+/// Reads responses and passes each to the oldest waiting caller. When the connection ends, the remaining callers see
+/// their channels close.
 async fn read_all(
     mut socket: impl AsyncRead + Unpin,
     mut expected: mpsc::Receiver<oneshot::Sender<Bytes>>,
@@ -191,9 +190,9 @@ async fn read_all(
                 return;
             }
         };
-        // An answer without a request: the connection cannot be used any longer.
+        // An unsolicited response makes the connection unusable.
         let Ok(reply) = expected.try_recv() else { return };
-        // The caller may have given up. Then the answer is dropped.
+        // The response is dropped if the caller has stopped waiting.
         let _ = reply.send(frame);
     }
 }

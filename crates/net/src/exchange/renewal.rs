@@ -6,7 +6,7 @@ use raftsman_protocol::Request;
 
 use super::wire::ExchangeError;
 
-/// A connection that sends nothing else until the answer is there.
+/// A connection that sends a request, and nothing else until the response arrives.
 pub(crate) trait Ask: Send {
     fn ask<R: Request>(
         &mut self,
@@ -21,7 +21,7 @@ pub(crate) trait Renewal: Send + 'static {
     fn renew_if_due(&mut self, connection: &mut impl Ask) -> impl Future<Output = io::Result<()>> + Send;
 }
 
-/// For a connection without a login.
+/// The no-op renewal of a connection without SASL.
 pub(super) struct NoSession;
 
 impl Renewal for NoSession {

@@ -10,12 +10,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::stream::TLS_ALERT;
 
-/// Shorter requests are copied into one segment. A longer one is mostly one chunk of records.
+/// Requests below this size are copied into one buffer. Larger requests are mostly one chunk of records.
 const MAX_COPIED_BYTES: usize = 16 << 10;
-/// The least free space for a read.
+/// The minimum free buffer space for a read.
 const READ_BYTES: usize = 16 << 10;
 
-/// Why a request has no answer.
+/// Why a request got no response.
 #[derive(Debug, thiserror::Error)]
 pub enum ExchangeError {
     /// The connection is broken. It is unknown whether the server has carried out the request.

@@ -10,9 +10,8 @@ use crate::limits::per_address::{Counted, PerAddress};
 
 /// Limits the connections to the controllers' listener.
 ///
-/// A quarter is reserved for known addresses, those of controllers and brokers. An unknown address
-/// gets at most half of the others. A known one gets most of them, but leaves some for the other
-/// known ones.
+/// A quarter of the connections is reserved for known addresses: those of controllers and brokers. An unknown address
+/// may use half of the unreserved connections. A known address may use all but half of the reserve.
 pub struct ControllerLimiter {
     limits: Limits,
     handshake_timeout: Duration,
@@ -26,9 +25,9 @@ pub struct ControllerLimiter {
 struct Limits {
     for_all: usize,
     for_known: usize,
-    /// For an unknown address.
+    /// The limit for each unknown address.
     per_address: usize,
-    /// For a known address. It may belong to a whole cluster.
+    /// The limit for each known address, which a whole cluster may share.
     per_known_address: usize,
 }
 
@@ -46,7 +45,7 @@ impl Limits {
     }
 }
 
-/// Counts as a connection until it is dropped.
+/// Holds one connection slot until dropped.
 pub(crate) struct ControllerPermit {
     _permit: OwnedSemaphorePermit,
     _of_address: Counted,
@@ -75,7 +74,7 @@ impl ControllerLimiter {
         *self.known.write() = addresses.into_iter().map(|address| address.to_canonical()).collect();
     }
 
-    /// Admits a connection. `None` if its address has too many.
+    /// Admits a connection. Returns `None` if the limit for its address or the total limit is reached.
     pub(crate) fn admit(&self, address: IpAddr) -> Option<ControllerPermit> {
         let is_known = self.known.read().contains(&address.to_canonical());
         let limit = if is_known { self.limits.per_known_address } else { self.limits.per_address };

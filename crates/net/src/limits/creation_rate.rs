@@ -4,8 +4,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// `max.connection.creation.rate`: connections accepted per second. As many as
-/// belong to one second may come at once.
+/// Enforces `max.connection.creation.rate`, and allows a burst of one second's connections.
 pub(crate) struct CreationRate {
     per_second: watch::Sender<u32>,
     /// When the next connection may be accepted.
@@ -24,11 +23,11 @@ impl CreationRate {
     /// Waits until another connection may be accepted, and counts it. With a rate of 0 it waits
     /// until the rate changes.
     pub(crate) async fn turn(&self) {
-        // The sender lives as long as this, so this only waits.
+        // `self` owns the sender, so the wait cannot fail.
         let _ = self.per_second.subscribe().wait_for(|rate| *rate > 0).await;
         let now = Instant::now();
         let due = self.book(now);
-        // Even a timer that is due waits for the next millisecond.
+        // Skip the sleep if possible, because even an expired timer waits for the next millisecond.
         if due > now {
             tokio::time::sleep_until(due).await;
         }

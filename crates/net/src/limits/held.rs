@@ -6,14 +6,14 @@ use super::semaphore::{Permit, ResizableSemaphore};
 const PER_ADDRESS: usize = 16;
 const IN_ALL: usize = 256;
 
-/// Limits the connections that wait because their address exceeds `connection_creation_rate`. They
-/// have no place of `max.connections` yet, but each has a file.
+/// Limits the connections that wait because their address exceeds `connection_creation_rate`. These connections do not
+/// count against `max.connections` yet, but each uses a file descriptor.
 pub(crate) struct HeldConnections {
     all: ResizableSemaphore,
     per_address: PerAddress,
 }
 
-/// The place of one waiting connection. It is returned on drop.
+/// The slot of one throttled connection, released on drop.
 pub(crate) struct Hold {
     _counted: (Permit, Counted),
 }

@@ -19,16 +19,14 @@ use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
 
-/// Places reserved for brokers that one address may use; at most half of them. Any client can use
-/// one until its first bytes show that it is no broker.
+/// The reserved broker slots that one address may use, capped at half of the reserve. Any client can hold such a slot
+/// until its first bytes show that it is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
-/// Logins that a listener allows at a time even if it is full, so that a few slow ones do not delay
-/// the brokers.
+/// The concurrent authentications that even a full listener allows, so that a few slow clients do not delay brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
-/// Limits on the number of connections: of all listeners together (`max.connections`), of each
-/// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
-/// room on their listener, however many clients are connected.
+/// Limits the number of connections: in total (`max.connections`), per listener, and per address
+/// (`max.connections.per.ip`). The inter-broker listener has reserved slots, so that clients cannot lock brokers out.
 pub(crate) struct ConnectionLimits {
     clients: ResizableSemaphore,
     brokers: ResizableSemaphore,
@@ -37,7 +35,7 @@ pub(crate) struct ConnectionLimits {
     all: PerAddress,
     in_reserved_slot: PerAddress,
     pub(crate) held: HeldConnections,
-    /// By name in lower case.
+    /// The limiters by lowercase listener name.
     listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
 }
 
@@ -69,12 +67,12 @@ impl PerIp {
 
 /// Permission to accept one more connection.
 pub(crate) struct AcceptPermit {
-    /// The permits that it takes: of all listeners and of its own, or one of the brokers'.
+    /// Either a broker-wide permit and a listener permit, or one permit reserved for brokers.
     slots: (Permit, Option<Permit>),
     for_brokers: bool,
 }
 
-/// The place of one connection. It is returned on drop.
+/// The slot of one connection, released on drop.
 pub(crate) struct ConnectionPermit {
     _counted: Box<dyn Send>,
     is_for_brokers: bool,
@@ -86,7 +84,7 @@ impl ConnectionPermit {
         ConnectionPermit { _counted: place, is_for_brokers: false }
     }
 
-    /// Whether the place is one of those reserved for brokers.
+    /// Whether the slot is reserved for brokers.
     pub(crate) fn is_for_brokers(&self) -> bool {
         self.is_for_brokers
     }
@@ -107,7 +105,7 @@ impl ConnectionLimits {
         }
     }
 
-    /// Applies other limits to connections from now on. Those that are open stay.
+    /// Applies new limits to future connections. Open connections are not closed.
     pub(crate) fn reconfigure(&self, config: &NetworkConfig) {
         self.clients.resize(config.max_connections);
         *self.per_ip.write() = PerIp::of(config);
@@ -133,30 +131,30 @@ impl ConnectionLimits {
         self.clients.is_crowded()
     }
 
-    /// How many connections of a listener may be without a login: half as many as there are free
-    /// places. Otherwise they could use up `max.connections` before any of them has to make room.
+    /// The limit on a listener's unauthenticated connections: half of the free slots. Otherwise such connections could
+    /// exhaust `max.connections` before any of them is evicted.
     pub(crate) fn pending_authentications_max(&self, listener: &ListenerLimiter) -> usize {
         (listener.permits.available().min(self.clients.available()) / 2).max(MIN_PENDING_AUTHENTICATIONS)
     }
 
-    /// Waits until a listener may serve another connection. The inter-broker listener
-    /// (`with_brokers`) can also use the reserved places.
+    /// Waits until a listener may serve another connection. The inter-broker listener (`with_brokers`) can also use the
+    /// reserved slots.
     pub(crate) async fn accept_permit(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<AcceptPermit> {
-        // In this order a full listener holds no permit that another one could use.
+        // Take the listener's permit first, so that a full listener holds no broker-wide permit while it waits.
         let for_clients = async {
             let own = listener.permits.take().await?;
             Some(AcceptPermit { slots: (self.clients.take().await?, Some(own)), for_brokers: false })
         };
         tokio::select! {
             biased;
-            // Tokio's budget must not make a free permit look taken.
+            // Tokio's cooperative scheduling budget must not make a free permit look taken.
             permit = tokio::task::unconstrained(for_clients) => permit,
             permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
         }
     }
 
-    /// Takes a place for an accepted connection. Returns `None` if its address has too many; on the
-    /// inter-broker listener such a connection may still be a broker's.
+    /// Takes a slot for an accepted connection. Returns `None` if its address has too many connections. The
+    /// inter-broker listener first tries a reserved slot, because the peer may be a broker.
     pub(crate) fn admit(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
         let limit = {
             let per_ip = self.per_ip.read();
@@ -177,7 +175,7 @@ impl ConnectionLimits {
         self.in_reserved_slot(address, permit)
     }
 
-    /// Takes one of the places reserved for brokers, if one is free.
+    /// Takes a slot reserved for brokers, if one is free.
     pub(crate) fn admit_broker(&self, address: IpAddr) -> Option<ConnectionPermit> {
         self.in_reserved_slot(address, AcceptPermit { slots: (self.brokers.try_take()?, None), for_brokers: true })
     }

@@ -8,21 +8,20 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::handshake_threads::HandshakeThreads;
 
-/// How long a connection keeps its place even if others wait for one.
+/// How long an authenticating connection is safe from eviction.
 const MIN_STAY: Duration = Duration::from_secs(2);
-/// How often a full listener checks for a free place.
+/// How often a full listener checks for a free slot.
 const RETRY: Duration = Duration::from_millis(5);
 
-/// How long a silent connection keeps one of `limit` places. A JVM that has just started needs some
-/// 200 ms for its first bytes. With few places the stay is shorter, so that a full socket queue
-/// still gets through in about a second.
+/// How long a silent connection is safe from eviction. A JVM that has just started needs about 200 ms to send its first
+/// bytes. With few slots the time is shorter, so that a full accept queue still drains in about a second.
 fn shortest_silent_stay(limit: usize) -> Duration {
     Duration::from_millis(limit.clamp(100, 500) as u64)
 }
 
-/// The connections of a listener that have not completed their handshake and login. When there are
-/// too many, the oldest is closed, so that they keep nobody out. Silent ones go first and sooner,
-/// because new clients wait in the socket's queue meanwhile.
+/// The connections of a listener that have not completed TLS and authentication. At the limit the oldest is evicted, so
+/// that they cannot lock others out. Silent connections are evicted first and sooner, because new clients wait in the
+/// accept queue meanwhile.
 #[derive(Clone, Default)]
 pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 
@@ -30,7 +29,7 @@ pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 struct PendingSlots {
     next: u64,
     by_age: BTreeMap<u64, (Instant, oneshot::Sender<()>)>,
-    /// Those of `by_age` that have not begun a handshake or a login, or were refused.
+    /// The connections in `by_age` that have not begun TLS or authentication, or were rejected.
     silent: BTreeSet<u64>,
 }
 
@@ -51,13 +50,13 @@ impl PendingSlots {
     }
 }
 
-/// The place of one connection. It is dropped when the client is known.
+/// The slot of an unauthenticated connection, dropped once the client has authenticated.
 pub(crate) struct PendingAuthentication {
     number: u64,
     all: PendingAuthentications,
 }
 
-/// Tells when a connection has to end because its client is not known.
+/// Signals that an unauthenticated connection has timed out or was evicted.
 pub(crate) struct AuthenticationDeadline {
     began: Instant,
     displaced: oneshot::Receiver<()>,
@@ -72,7 +71,7 @@ pub(crate) enum Overdue {
 }
 
 impl PendingAuthentications {
-    /// Returns when fewer than `limit` are pending.
+    /// Evicts connections and waits until fewer than `limit` are pending.
     ///
     /// Only silent connections are closed while handshakes wait for their threads. When thousands
     /// of clients connect at once, each would otherwise be closed before its turn, and none would
@@ -112,8 +111,8 @@ impl PendingAuthentications {
         }
     }
 
-    /// Returns whether there is room. While silent connections hold less than half of the places,
-    /// they are likely to be slow clients, and stay as long as the others.
+    /// Evicts silent connections, and returns whether a slot is free. While silent connections hold less than half of
+    /// the slots, they are probably slow clients and are not evicted early.
     fn displace_silent(&self, limit: usize, now: Instant) -> bool {
         let mut slots = self.0.lock();
         while slots.by_age.len() >= limit
@@ -134,7 +133,8 @@ impl PendingAuthentications {
     }
 
     pub(crate) fn enter(&self) -> (PendingAuthentication, AuthenticationDeadline) {
-        let (began, (displace, displaced)) = (Instant::now(), oneshot::channel());
+        let began = Instant::now();
+        let (displace, displaced) = oneshot::channel();
         let mut slots = self.0.lock();
         let number = slots.next;
         slots.next += 1;
@@ -145,7 +145,7 @@ impl PendingAuthentications {
 }
 
 impl PendingAuthentication {
-    /// A new connection is silent.
+    /// Sets whether the connection is evicted early for being silent. New connections start as silent.
     pub(crate) fn set_silent(&self, is_silent: bool) {
         let mut slots = self.all.0.lock();
         if is_silent && slots.by_age.contains_key(&self.number) {

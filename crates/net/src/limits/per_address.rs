@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// How many connections are open from each address. An IPv4 peer of a socket for both versions is
-/// the same peer.
+/// The number of open connections per address. IPv4-mapped IPv6 addresses count as their IPv4 address.
 #[derive(Debug, Default)]
 pub(crate) struct PerAddress {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
-/// One connection that is counted, until it is dropped.
+/// Counts one connection against its address until dropped.
 #[derive(Debug)]
 pub(crate) struct Counted {
     address: IpAddr,

@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(crate) struct ResizableSemaphore {
     semaphore: Arc<Semaphore>,
     size: Mutex<usize>,
-    /// Permits that were taken when the size was reduced. They are not given back.
+    /// The number of held permits that exceed a reduced size, and are discarded on release.
     surplus: Arc<AtomicUsize>,
 }
 
@@ -28,8 +28,7 @@ impl ResizableSemaphore {
         }
     }
 
-    /// Changes the number of permits. If more are taken than there are now, the next ones that are
-    /// given back are removed.
+    /// Changes the number of permits. If more permits are held than `size`, the excess is discarded on release.
     pub(crate) fn resize(&self, size: usize) {
         let size = size.min(Semaphore::MAX_PERMITS);
         let mut present = self.size.lock();
@@ -52,7 +51,7 @@ impl ResizableSemaphore {
 
     /// Waits for a free permit.
     pub(crate) async fn take(&self) -> Option<Permit> {
-        // The semaphore is never closed, so this only waits.
+        // The semaphore is never closed, so acquiring cannot fail.
         Some(self.permit(self.semaphore.clone().acquire_owned().await.ok()?))
     }
 
@@ -103,7 +102,7 @@ mod tests {
         permits.resize(2);
         taken.extend(permits.try_take());
         assert!(taken.len() == 2 && permits.try_take().is_none());
-        // Made smaller and larger again before anything is given back.
+        // Shrink and grow again before any permit is released.
         permits.resize(0);
         permits.resize(2);
         assert!(permits.try_take().is_none());

@@ -38,7 +38,7 @@ pub(super) trait Protocol: Send {
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, permit: Self::Permit) -> io::Result<ControlFlow<()>>;
 }
 
-/// What follows a failed accept. Usually there are no file descriptors left.
+/// The retry policy after a failed accept, which usually means that no file descriptors are left.
 #[derive(PartialEq, Eq)]
 pub(super) enum Retry {
     After(Duration),
@@ -51,7 +51,7 @@ pub(super) enum Retry {
 pub(super) struct Rejection {
     /// Sent before the connection is closed.
     pub response: &'static [u8],
-    /// Takes the listener's name and the peer's address.
+    /// Logs the rejection, given the listener's name and the peer's address.
     pub log: fn(&str, SocketAddr),
 }
 
@@ -67,7 +67,7 @@ impl Acceptor {
     /// Adds the socket to the caller's runtime.
     ///
     /// # Errors
-    /// The runtime does not take the socket.
+    /// The socket cannot be registered with the runtime.
     pub fn new(name: Arc<str>, socket: ListeningSocket) -> io::Result<Acceptor> {
         let log_limiter = LogLimiter::new(1, LOG_INTERVAL);
         Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, log_limiter })
@@ -101,7 +101,7 @@ impl Acceptor {
                 Ok(accepted) => return accepted,
                 Err(error) => error,
             };
-            // This client is gone, which says nothing about the next.
+            // These errors affect only one client, so accept the next without a backoff.
             if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
                 continue;
             }
@@ -128,7 +128,7 @@ impl Acceptor {
         if self.log_limiter.admit(monotonic_time()).is_some() {
             (rejection.log)(&self.name, address);
         }
-        // A new socket has room for the answer, so this does not wait.
+        // The response fits into a new socket's send buffer, so the write does not block.
         if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(rejection.response)) {
             tracing::debug!(%address, "a rejected connection had ended already: {error}");
         }
@@ -142,8 +142,7 @@ fn open<P: Protocol>(socket: TcpStream) -> io::Result<Stream> {
     Stream::new(socket)
 }
 
-/// A file kept open for the moment when no other can be opened. Closing it makes room to accept a
-/// client and disconnect it.
+/// A spare file descriptor. When none is left, closing the spare allows accepting a client to disconnect it.
 struct SpareFile(Option<std::fs::File>);
 
 impl SpareFile {

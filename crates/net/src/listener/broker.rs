@@ -56,16 +56,17 @@ impl Protocol for BrokerProtocol {
     );
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Rejection> {
-        let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        let (pending, handshakes) = (&self.listener.pending_authentications, &self.listener.handshakes);
-        let (share, most) =
-            (limits.pending_authentications_max(&self.limiter), self.threads.config().max_pending_authentications);
+        let limits = self.threads.limits();
+        let with_brokers = self.listener.http2.is_some();
+        let pending = &self.listener.pending_authentications;
+        let handshakes = &self.listener.handshakes;
+        let share = limits.pending_authentications_max(&self.limiter);
+        let most = self.threads.config().max_pending_authentications;
         if with_brokers {
             pending.make_space_soon(share, handshakes).await;
         }
         pending.make_space(if with_brokers { most } else { share.min(most) }, handshakes).await;
-        // Taken after the accept, so that a listener without clients holds no place that another
-        // could use.
+        // Take the permit after the accept, so that an idle listener holds no slot that another listener could use.
         let permit = limits.accept_permit(&self.limiter, with_brokers).await;
         tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
         let place = permit.and_then(|permit| limits.admit(address, permit, with_brokers));

@@ -27,17 +27,17 @@ use crate::threads::NetworkThreads;
 use crate::threads::serve::{HandOver, Http2, ListenerState};
 
 const MAX_STREAMS: u32 = 1024;
-/// As the length of a Kafka frame this would be more than a gibibyte.
+/// The start of the HTTP/2 preface. No Kafka frame starts like this, because its length would exceed 1 GiB.
 const HTTP2_BEGINS: [u8; 4] = *b"PRI ";
-/// An HTTP/2 refusal: SETTINGS, with which every server begins, and GOAWAY with `ENHANCE_YOUR_CALM`
-/// (RFC 9113, sections 6.5 and 6.8).
+/// An HTTP/2 rejection: SETTINGS, with which every server begins, and GOAWAY with `ENHANCE_YOUR_CALM` (RFC 9113,
+/// sections 6.5 and 6.8).
 const GO_AWAY: &[u8; 26] =
     &[0, 0, 0, 4, 0, 0, 0, 0, 0, /* GOAWAY */ 0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 11];
 
-/// The pause until the rest of a connection's first four bytes is looked for.
+/// The polling interval while a connection's first four bytes are incomplete.
 const REST_OF_FIRST_BYTES: Duration = Duration::from_millis(5);
 
-/// Without an answer, a node that connects to check on this controller would take it for dead.
+/// Rejects with GOAWAY, because a node that probes this controller would consider it dead without a response.
 const TOO_MANY: Rejection = Rejection {
     response: GO_AWAY,
     log: |_, address| {
@@ -49,9 +49,8 @@ const TOO_MANY: Rejection = Rejection {
     },
 };
 
-/// Serves the listener until the future is dropped. The port is then closed first, so that new
-/// connections are refused. HTTP/2 is served on the caller's runtime, and everything else by
-/// the threads in `kafka`, also the handshakes and logins that its security requires.
+/// Serves the listener until the future is dropped, which closes the port first so that new connections fail. HTTP/2 is
+/// served on the caller's runtime. The threads in `kafka` serve everything else, including TLS and SASL.
 ///
 /// # Errors
 /// The server could not run at all.
@@ -83,16 +82,16 @@ pub async fn serve_controller(
 
 type GrpcSender = mpsc::UnboundedSender<io::Result<GrpcConnection>>;
 
-/// Returns connections from the threads for Kafka's protocol to the caller's runtime.
+/// Moves HTTP/2 connections from the network threads back to the caller's runtime.
 fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
     let runtime = Handle::current();
     Box::new(move |mut stream, caller, counted| {
         if let Err(error) = stream.move_to(&runtime) {
             return tracing::warn!(address = %caller.host(), "a connection cannot be served: {error}");
         }
-        // The connection's timers belong to that runtime, too.
+        // The connection's timers must be created on the gRPC server's runtime too.
         let _entered = runtime.enter();
-        // The server ends only with the controller.
+        // Sending fails only when the controller is shutting down.
         let _ = grpc.send(Ok(GrpcConnection::new(stream, caller, counted, Instant::now() + timeout)));
     })
 }
@@ -130,35 +129,35 @@ struct Servers {
 }
 
 impl Servers {
-    /// Passes a connection on. HTTP/2 on an open listener needs no other thread. A connection is
-    /// closed if its first bytes have not arrived by `until`.
+    /// Passes HTTP/2 on an unsecured listener directly to the gRPC server, and anything else to a network thread.
+    /// Closes the connection if its first bytes have not arrived by `until`.
     async fn hand_over(self, mut stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) {
         let Ok(Ok(Some(first))) = timeout_at(until, first_bytes(&mut stream)).await else { return };
         let security = self.kafka.as_ref().map(|(_, listener)| &listener.security);
         if first == HTTP2_BEGINS && security.is_none_or(ListenerSecurity::is_open) {
             let caller = peer.caller(security.map_or_else(Principal::anonymous, ListenerSecurity::default_principal));
-            // The server ends only with the controller.
+            // Sending fails only when the controller is shutting down.
             let _ = self.grpc.send(Ok(GrpcConnection::new(stream, caller, Box::new(permit), until)));
             return;
         }
         let Some((threads, listener)) = self.kafka else { return };
         let address = peer.address;
         match listener.accept(stream, peer, ConnectionPermit::counted_elsewhere(Box::new(permit))) {
-            // The threads end only with the controller.
+            // Assigning fails only when the controller is shutting down.
             Ok(accepted) => drop(threads.assign(accepted)),
             Err(error) => tracing::debug!(%address, "a connection closed immediately: {error}"),
         }
     }
 }
 
-/// The first four bytes, which stay in the socket. `None` if the other side closes before.
+/// Peeks at the first four bytes. Returns `None` if the peer closes without sending anything.
 async fn first_bytes(stream: &mut Stream) -> io::Result<Option<[u8; 4]>> {
     let mut bytes = [0; 4];
     loop {
         match stream.peek(&mut bytes).await? {
             0 => return Ok(None),
             4.. => return Ok(Some(bytes)),
-            // The socket is readable already, so it cannot be waited for.
+            // Poll, because the socket is already readable and waiting for readiness would spin.
             _ => tokio::time::sleep(REST_OF_FIRST_BYTES).await,
         }
     }

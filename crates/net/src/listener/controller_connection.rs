@@ -11,10 +11,10 @@ use tonic::transport::server::Connected;
 use crate::liveness::Liveness;
 use crate::stream::Stream;
 
-/// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that
-/// has sent these gets pings, and is disconnected if it does not answer.
+/// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that has sent these bytes
+/// gets pings, and is disconnected if it does not respond.
 const BEGINNING_BYTES: usize = 24 + 9;
-/// How long a peer that is stopped or cut off goes unnoticed.
+/// The time after which a frozen or unreachable peer is detected.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
@@ -33,7 +33,7 @@ struct Beginning {
 }
 
 impl GrpcConnection {
-    /// Closes the connection if its peer has not started HTTP/2 by then.
+    /// The connection fails if the peer has not started HTTP/2 by `until`.
     pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
         let until = Box::pin(tokio::time::sleep_until(until));
         let stream = Liveness::new(stream, SILENCE_LIMIT);

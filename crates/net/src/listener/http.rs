@@ -34,8 +34,8 @@ use crate::stream::Stream;
 /// Limits that keep clients of an HTTP endpoint from using up the node's resources.
 #[derive(Clone, Copy)]
 pub struct HttpLimits {
-    /// Connections at a time. When it is reached, a new connection closes the oldest. An answer
-    /// takes milliseconds, so this affects only connections that are kept open without need.
+    /// The maximum number of connections, at which a new connection evicts the oldest. A response takes milliseconds,
+    /// so eviction affects only connections that are kept open needlessly.
     pub connections: usize,
     pub request_bytes: usize,
     /// How long a request may take to arrive.
@@ -44,12 +44,12 @@ pub struct HttpLimits {
     pub connection_timeout: Duration,
 }
 
-/// In the extensions of each request, beside its `Caller`: whether it came through TLS.
+/// A request extension that says whether the request arrived over TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsEncrypted(pub bool);
 
-/// Serves each connection in its own task, until the future is dropped. A panic in the router ends
-/// one request, so it must leave changes of replicated state to other tasks.
+/// Serves each connection in its own task, until the future is dropped. A panic in a handler fails only its request, so
+/// handlers must leave changes of replicated state to other tasks.
 pub fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let router = router.layer(axum::middleware::from_fn(contain_request));
@@ -128,7 +128,7 @@ fn log_rejection(peer: &Peer, error: &io::Error) {
     }
 }
 
-/// Answers an HTTP request whose handler panics with status 500.
+/// Responds with status 500 if the request's handler panics.
 async fn contain_request(request: Request, next: Next) -> Response {
     let response = contain_future("an HTTP request", next.run(request)).await;
     response.unwrap_or_else(|panicked| (StatusCode::INTERNAL_SERVER_ERROR, format!("{panicked}\n")).into_response())

@@ -12,7 +12,7 @@ use socket2::SockRef;
 
 use super::socket::ListeningSocket;
 
-/// The numbers of the file descriptors, separated by commas.
+/// The environment variable with the inherited file descriptors, separated by commas.
 const VARIABLE: &str = "RAFTSMAN_INHERITED_SOCKETS";
 
 static INHERITED: Mutex<BTreeMap<SocketAddr, TcpListener>> = Mutex::new(BTreeMap::new());

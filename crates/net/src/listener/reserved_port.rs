@@ -24,7 +24,7 @@ impl ReservedPort {
     /// The port is in use, or the process has no file descriptor left.
     pub fn new(port: u16) -> io::Result<ReservedPort> {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-        // With this option, macOS could choose a port that is already reserved.
+        // With SO_REUSEADDR and port 0, macOS could choose a port that is already reserved.
         socket.set_reuse_address(port != 0)?;
         socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())?;
         socket.listen(128)?;

@@ -9,10 +9,10 @@ use crate::log_rate::SharedLogLimiter;
 const TARGET: &str = "raftsman_audit::login";
 /// Untrusted clients cause failures at will, so only this many are logged in each period.
 const MAX_FAILURES: u32 = 100;
-/// Limit for a text that a client has chosen.
+/// Text that a client supplies is truncated to this length in the log.
 const MAX_SHOWN_CHARACTERS: usize = 300;
 
-/// Where and how a login is tried.
+/// The origin and mechanism of an authentication attempt.
 #[derive(Clone, Copy)]
 pub(super) struct Attempt<'a> {
     pub listener: &'a str,
@@ -20,7 +20,7 @@ pub(super) struct Attempt<'a> {
     pub mechanism: &'a str,
 }
 
-/// Logs the logins of one listener.
+/// Logs the authentications on one listener.
 pub(super) struct AuthenticationLog {
     failures: SharedLogLimiter,
 }

@@ -17,8 +17,8 @@ use crate::clock::time_until;
 use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::Peer;
 
-/// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of
-/// version 0 follow bare.
+/// The first SaslHandshake version after which tokens are sent in SaslAuthenticate requests. After version 0, tokens
+/// are sent as raw frames.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
 /// The range of a session's lifetime. Zero would tell the client that there is no limit, and Java's
 /// client counts it in 63 bits of nanoseconds.
@@ -47,7 +47,7 @@ enum Stage {
 
 enum Progress {
     Running(ServerAuthenticator),
-    /// The client has been told this in a challenge, and has to acknowledge it.
+    /// The client was sent this error in a challenge, and has to acknowledge it.
     Failed(&'static str),
 }
 
@@ -61,15 +61,14 @@ struct Session {
 /// What to do with a frame.
 #[derive(Debug)]
 pub(crate) enum Step {
-    /// Serve it as an ordinary request.
+    /// Serve the frame as an ordinary request.
     Serve(Bytes),
     ResponseFuture(Frame),
-    /// Close the connection after the answer, if there is one.
+    /// Send the response, if any, and close the connection.
     Reject(Option<Frame>, CloseReason),
 }
 
-/// The answer to a token, with the lifetime of the session that it begins. An error is the message
-/// for the client.
+/// The response to a SASL token and the lifetime of the new session, or an error message for the client.
 type Reply = Result<(Vec<u8>, Option<Duration>), String>;
 
 impl Authenticator {
@@ -82,7 +81,7 @@ impl Authenticator {
         self.session.as_ref().map(|session| &session.principal)
     }
 
-    /// The number of successful logins, re-authentications included.
+    /// The number of successful authentications, including re-authentications.
     pub fn authentications(&self) -> u64 {
         self.authentications
     }
@@ -110,8 +109,7 @@ impl Authenticator {
             Stage::Begins => false,
         };
         let key = frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        // If the session has no time limit, there is no reason to authenticate again, and the
-        // broker refuses such requests.
+        // A session without an expiry needs no re-authentication, so the broker rejects such requests.
         let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
             Some(ApiKey::ApiVersions) if self.session.is_none() && awaits_token => self.late_api_versions(frame),
@@ -145,7 +143,7 @@ impl Authenticator {
 
     fn handshake(&mut self, frame: Bytes) -> Result<Step, CloseReason> {
         let (header, request): (_, SaslHandshakeRequest) = decode(frame)?;
-        // A session is renewed with the mechanism that has begun it.
+        // Re-authentication must use the session's original mechanism.
         let is_offered = |mechanism: &Mechanism| self.session.as_ref().is_none_or(|old| old.mechanism == *mechanism);
         let offered: Vec<Mechanism> = self.server.mechanisms().filter(is_offered).collect();
         let names = || offered.iter().map(|mechanism| mechanism.name());
@@ -155,7 +153,7 @@ impl Authenticator {
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Rejected), chosen) {
-            // A refusal would be final for the client. Without an answer it tries again.
+            // Close without a response, so that the client retries. An authentication error would be fatal for it.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
                 return Ok(Step::Reject(
                     None,
@@ -230,7 +228,7 @@ impl Authenticator {
         Ok((challenge, None))
     }
 
-    /// Logs the refusal, and returns the message for the client.
+    /// Logs the rejection, and returns the message for the client.
     fn reject(&self, mechanism: Mechanism, rejection: &Rejection) -> String {
         self.server.log.failed(self.attempt(mechanism.name()), rejection.name.as_deref(), &rejection.reason);
         let during = if self.session.is_some() { "re-authentication" } else { "authentication" };
@@ -247,7 +245,8 @@ impl Authenticator {
         identity: &Identity,
         now: Instant,
     ) -> Result<Option<Duration>, String> {
-        let (principal, is_by_token) = (Principal::User(identity.name.clone()), identity.is_by_token);
+        let principal = Principal::User(identity.name.clone());
+        let is_by_token = identity.is_by_token;
         let attempt = self.attempt(mechanism.name());
         match &self.session {
             None => self.server.log.accepted(attempt, identity),

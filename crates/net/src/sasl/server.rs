@@ -18,24 +18,23 @@ use crate::handshake_threads::HTTP_HANDSHAKES;
 /// How clients of a listener authenticate.
 #[derive(Clone)]
 pub struct SaslSettings {
-    /// Each with its `connections.max.reauth.ms`: after that time a client has to authenticate again.
+    /// The enabled mechanisms, each with its `connections.max.reauth.ms`.
     pub mechanisms: Vec<(Mechanism, Option<Duration>)>,
     /// The password of each user of PLAIN.
     pub users: BTreeMap<String, String>,
-    /// This node's login at the same listener of other nodes. With SCRAM, it is accepted here too.
+    /// This node's credentials for the same listener on other nodes. SCRAM credentials are accepted here too.
     pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
     /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
     /// yet.
     pub max_receive_bytes: usize,
-    /// `connection.failed.authentication.delay.ms`: how long a refusal waits, to slow down clients
-    /// that try again.
+    /// `connection.failed.authentication.delay.ms`: delays a rejection, to slow down clients that retry.
     pub failure_delay: Duration,
 }
 
 impl SaslSettings {
-    /// Enough for passwords, and little enough to allow it to thousands of untrusted clients.
+    /// Large enough for passwords, and small enough to allow for thousands of unauthenticated clients.
     pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
 
     /// PLAIN with these names and passwords.
@@ -58,7 +57,7 @@ impl fmt::Debug for SaslSettings {
     }
 }
 
-/// Checks the logins of one listener. All its connections share it.
+/// Verifies credentials for all connections of one listener.
 pub struct SaslServer {
     pub max_receive_bytes: usize,
     pub failure_delay: Duration,
@@ -67,7 +66,7 @@ pub struct SaslServer {
     credentials: OnceLock<Arc<dyn Credentials>>,
     keys: Option<SigningKeys>,
     pub(super) log: AuthenticationLog,
-    /// Held while a password is salted, so that a flood of them takes one thread.
+    /// Held while a password is hashed, so that a flood of attempts occupies only one thread.
     salting: Arc<Semaphore>,
 }
 
@@ -75,7 +74,7 @@ impl SaslServer {
     /// Blocks until the OAuth provider's keys are fetched, if there are any.
     ///
     /// # Errors
-    /// They cannot be fetched, and are required.
+    /// The keys are required and cannot be fetched.
     pub fn start(settings: SaslSettings) -> Result<SaslServer, String> {
         let keys = settings.token_keys.clone().map(SigningKeys::start).transpose()?;
         Ok(SaslServer::new(settings, keys))
@@ -100,7 +99,7 @@ impl SaslServer {
         }
     }
 
-    /// Makes the users and delegation tokens of the metadata known. Only the first call counts.
+    /// Provides the users and delegation tokens from the metadata. Only the first call has an effect.
     pub fn use_credentials(&self, credentials: Arc<dyn Credentials>) {
         self.credentials.get_or_init(|| credentials);
     }
@@ -119,8 +118,7 @@ impl SaslServer {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
     }
 
-    /// Whether any of these listeners takes a password that was sent to an HTTP listener. Writes
-    /// one line to the audit log.
+    /// Whether any of `servers` accepts a password that was sent to an HTTP listener. Writes one audit log line.
     pub async fn check_password(
         servers: &[Arc<SaslServer>],
         name: &str,
@@ -163,7 +161,8 @@ impl SaslServer {
                 }
                 ServerStep::Challenge(challenge, next) => {
                     let response = client.step(&challenge).map_err(|error| error.to_string())?;
-                    ((client, message), server) = (response.ok_or("the exchange ended early")?, next);
+                    (client, message) = response.ok_or("the exchange ended early")?;
+                    server = next;
                 }
             }
         }

@@ -10,8 +10,8 @@ use tokio::time::{sleep, timeout};
 use crate::dial::{Provider, ProviderError};
 use crate::runtime::{block_on, current_thread};
 
-/// The least time between two fetches that tokens with unknown keys cause. Everybody can send such
-/// tokens. A fetch that has failed is repeated after this time, too.
+/// The minimum time between fetches caused by tokens with unknown keys, which anyone can send. Also the backoff after a
+/// failed fetch.
 pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(10);
 
 /// Where the keys come from (JWKS).
@@ -20,18 +20,18 @@ pub struct KeySource {
     pub provider: Provider,
     /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub refresh: Duration,
-    /// If not, a listener starts without the keys when the provider gives none.
+    /// Whether startup fails if the keys cannot be fetched.
     pub is_required: bool,
 }
 
-/// The thread ends when this is dropped.
+/// The current keys. Dropping this value stops the refresh thread.
 pub(super) struct SigningKeys {
     current: watch::Receiver<Option<Arc<KeySet>>>,
     refetch: mpsc::Sender<()>,
 }
 
 impl SigningKeys {
-    /// Blocks until the keys are there, or the provider has been tried long enough.
+    /// Blocks until the keys are fetched or the retries are exhausted.
     pub fn start(source: KeySource) -> Result<SigningKeys, String> {
         let first = match source.provider.at_start(|| source.fetch()) {
             Err(why) if !source.is_required => {
@@ -57,7 +57,7 @@ impl SigningKeys {
 
     /// Asks for a fetch soon, and does not wait for it.
     pub fn refetch(&self) {
-        // A full channel means that one has been asked for already.
+        // A full channel means that a fetch is already requested.
         let _ = self.refetch.try_send(());
     }
 }

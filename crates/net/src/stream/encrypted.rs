@@ -18,26 +18,26 @@ pub(crate) const TLS_ALERT: [u8; 2] = [21, 3];
 /// The fatal alert `unexpected_message`, by which clients without TLS recognize their mistake.
 const UNEXPECTED_MESSAGE: [u8; 7] = [21, 3, 3, 0, 2, 2, 10];
 
-/// The most that a client may send in its handshake, with its certificates.
+/// The maximum size of a client's handshake, including its certificates.
 const MAX_HANDSHAKE_BYTES: usize = 32 << 10;
 /// The most encrypted bytes that are read in one system call.
 const MAX_READ_BYTES: usize = 128 << 10;
 /// The most encrypted bytes that wait for the socket. They are not charged to the byte budget.
 const MAX_UNSENT_BYTES: usize = 64 << 10;
-/// How long a refused client has to read the alert.
+/// How long a rejected client has to read the alert.
 const LINGER: Duration = Duration::from_secs(1);
 
 /// A socket after its TLS handshake.
 pub(super) struct Encrypted {
     tls: TlsStream<Socket>,
-    /// An error that came after the bytes that the last read has returned.
+    /// An error deferred to the next read, because the last read had bytes to return first.
     failure: Option<io::Error>,
 }
 
 impl Encrypted {
     pub(super) async fn accept(mut socket: Socket, tls: &ServerTls) -> io::Result<Box<Encrypted>> {
         socket.allowance = Some(MAX_HANDSHAKE_BYTES);
-        // A silent client costs no memory for TLS.
+        // Wait for the first byte before allocating TLS state, so that a silent client costs no memory.
         let mut first = [0];
         if socket.tcp.peek(&mut first).await? == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
@@ -88,7 +88,7 @@ impl Encrypted {
         tls.peer_principal(self.tls.get_ref().1.peer_certificates()).map_err(rejection)
     }
 
-    /// Puts an error of TLS into words.
+    /// Replaces a TLS error with a readable explanation, and logs it on the client side.
     fn explained(&mut self, error: io::Error) -> io::Error {
         let is_client = matches!(self.tls, TlsStream::Client(_));
         let Some(why) = explain_io(&error, if is_client { Side::Client } else { Side::Server }) else { return error };
@@ -104,8 +104,8 @@ fn rejection(why: impl ToString) -> io::Error {
     io::Error::new(ErrorKind::PermissionDenied, why.to_string())
 }
 
-/// Closes the socket after the peer has. Closing it with unread bytes would reset the connection,
-/// and the peer might lose the alert.
+/// Waits for the peer to close first. Closing a socket with unread bytes would reset the connection, and the peer might
+/// lose the alert.
 async fn linger(mut socket: Socket) {
     let closing = async {
         socket.shutdown().await?;
@@ -127,7 +127,7 @@ impl AsyncRead for Encrypted {
                 Poll::Pending if before == start => return Poll::Pending,
                 Poll::Ready(Ok(())) if buf.filled().len() > before => {}
                 Poll::Pending | Poll::Ready(Ok(())) => break,
-                // Many clients close without telling TLS. Our protocols notice a cut message.
+                // Many clients close without `close_notify`. Our protocols detect truncated messages themselves.
                 Poll::Ready(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => break,
                 Poll::Ready(Err(error)) => self.failure = Some(self.explained(error)),
             }
@@ -164,7 +164,7 @@ impl AsyncWrite for Encrypted {
 
 impl Drop for Encrypted {
     fn drop(&mut self) {
-        // Announces the end, if the socket takes that at once. OpenSSL's users log an error without.
+        // Send `close_notify` if that does not block. Otherwise OpenSSL clients log an error.
         let _ = Pin::new(&mut self.tls).poll_shutdown(&mut Context::from_waker(Waker::noop()));
     }
 }

@@ -27,7 +27,7 @@ pub struct Stream {
     /// Bytes that were read by one protocol and belong to the next.
     unread: Bytes,
     transport: Transport,
-    /// On a dialled stream, when its login has to be repeated.
+    /// When an outgoing connection has to re-authenticate.
     pub(crate) renew_session_at: Option<tokio::time::Instant>,
     /// Set if the peer connected before the credentials were current.
     pub(crate) provisional: Option<ProvisionalAuth>,
@@ -57,7 +57,7 @@ impl Stream {
     /// Performs the server's side of a TLS handshake on a stream from which nothing was read.
     ///
     /// # Errors
-    /// A client that is refused, or does not speak TLS, is [`io::ErrorKind::PermissionDenied`].
+    /// [`io::ErrorKind::PermissionDenied`] if the client is rejected or does not use TLS.
     pub(crate) async fn accept_tls(self, tls: &ServerTls) -> io::Result<Stream> {
         Ok(Stream::over(Transport::Tls(Encrypted::accept(self.into_socket()?, tls).await?)))
     }
@@ -65,8 +65,8 @@ impl Stream {
     /// Performs the client's side of a TLS handshake with `host`.
     ///
     /// # Errors
-    /// A refusal by either side is [`io::ErrorKind::PermissionDenied`]. With TLS 1.3, the server's
-    /// refusal of this side's certificate shows at the first read.
+    /// [`io::ErrorKind::PermissionDenied`] if either side rejects the handshake. With TLS 1.3, a rejected client
+    /// certificate is reported only by the first read.
     pub(crate) async fn connect_tls(self, tls: &ClientTls, host: &str) -> io::Result<Stream> {
         Ok(Stream::over(Transport::Tls(Encrypted::connect(self.into_socket()?, tls, host).await?)))
     }
@@ -116,7 +116,7 @@ impl Stream {
         }
     }
 
-    /// Takes a stream from which nothing was read out of its runtime.
+    /// Deregisters an unread stream from its runtime.
     pub(crate) fn detach(self) -> io::Result<DetachedStream> {
         self.into_socket()?.into_tcp().into_std().map(DetachedStream)
     }
@@ -149,7 +149,7 @@ impl Stream {
 }
 
 impl DetachedStream {
-    /// Adds the stream to the caller's runtime, and to `open` for as long as it is open.
+    /// Registers the stream with the caller's runtime, and lists it in `open` until it closes.
     pub(crate) fn attach(self, open: &Arc<OpenSockets>) -> io::Result<Stream> {
         Ok(Stream::over(Transport::Plain(Socket::listed(TcpStream::from_std(self.0)?, open))))
     }

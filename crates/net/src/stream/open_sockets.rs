@@ -18,7 +18,7 @@ impl OpenSockets {
         Registration { descriptor, open: Arc::clone(self) }
     }
 
-    /// Shuts down all connections. Clients notice it at once, even while the thread is blocked.
+    /// Shuts down all connections. Clients notice immediately, even while the thread is blocked.
     pub(crate) fn hang_up(&self) -> usize {
         let sockets = self.sockets.lock();
         for descriptor in sockets.iter() {

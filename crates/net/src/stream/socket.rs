@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 
 use super::open_sockets::{OpenSockets, Registration};
 
-/// A TCP socket as TLS reads it.
+/// A TCP socket with read-ahead and a handshake size limit for TLS.
 pub(super) struct Socket {
     // Dropped before the socket is closed, so that the list never has a closed socket.
     registration: Option<Registration>,
@@ -19,7 +19,7 @@ pub(super) struct Socket {
     /// How many bytes a system call reads. rustls asks for 4 KiB at a time, which would make system
     /// calls cost more than decrypting.
     pub(super) read_bytes: usize,
-    /// Has no memory while it is empty.
+    /// Bytes that rustls has not read yet. The buffer is freed when empty.
     read_ahead: BytesMut,
     /// How many more bytes the client may send, during a handshake.
     pub(super) allowance: Option<usize>,
@@ -30,7 +30,7 @@ impl Socket {
         Socket { registration: None, tcp, read_bytes: 0, read_ahead: BytesMut::new(), allowance: None }
     }
 
-    /// A socket that is in `open` for as long as it is open.
+    /// Creates a socket that is listed in `open` until it closes.
     pub(super) fn listed(tcp: TcpStream, open: &Arc<OpenSockets>) -> Socket {
         let registration = Some(open.register(tcp.as_raw_fd()));
         Socket { registration, ..Socket::new(tcp) }

@@ -93,7 +93,7 @@ impl Listener {
     }
 }
 
-/// An endpoint that gives its answers in order, and then repeats the last.
+/// An endpoint that sends its responses in order, and then repeats the last.
 struct Endpoint {
     url: String,
     requests: Arc<Mutex<Vec<String>>>,
@@ -112,7 +112,7 @@ impl Endpoint {
         std::thread::spawn(move || {
             for (turn, stream) in socket.incoming().flatten().enumerate() {
                 let response = &responses[turn.min(responses.len() - 1)];
-                // A client may refuse the certificate.
+                // A client may reject the certificate.
                 let _ = match &tls {
                     Some(tls) => {
                         serve(StreamOwned::new(ServerConnection::new(tls.config()).unwrap(), stream), response, &seen)

@@ -78,10 +78,10 @@ async fn until_hung_up_on(socket: &mut TcpStream) {
     timeout(LIMIT, reading).await.expect("the other side hangs up");
 }
 
-/// A peer that speaks HTTP/2 and answers pings.
+/// A peer that speaks HTTP/2 and responds to pings.
 struct Peer {
     writer: Arc<Mutex<OwnedWriteHalf>>,
-    /// Receives a message for each answered ping.
+    /// Receives a message for each acknowledged ping.
     responses: mpsc::UnboundedReceiver<()>,
 }
 
@@ -102,7 +102,7 @@ impl Peer {
         peer.is_served().await.then_some(peer)
     }
 
-    /// Whether a ping is answered on this connection.
+    /// Whether the server acknowledges a ping on this connection.
     async fn is_served(&mut self) -> bool {
         if self.writer.lock().await.write_all(PING).await.is_err() {
             return false;
@@ -142,7 +142,7 @@ async fn a_peer_that_does_not_complete_the_preface_is_disconnected() {
     let address = listen(ControllerLimiter::new(4096, Duration::from_millis(100)));
     let beginning = async {
         loop {
-            // On a busy machine its time may be over before it starts.
+            // On a busy machine, the handshake timeout may expire before the peer starts HTTP/2.
             if let Some(peer) = Peer::begin(connect(VOTER, address).await).await {
                 return peer;
             }
@@ -155,7 +155,7 @@ async fn a_peer_that_does_not_complete_the_preface_is_disconnected() {
         socket.write_all(&whole[..begun]).await.unwrap();
         until_hung_up_on(&mut socket).await;
     }
-    // Its time is over as well, but it has started HTTP/2.
+    // The good peer's handshake timeout has passed too, but that peer has started HTTP/2.
     assert!(good.is_served().await);
 }
 
@@ -164,7 +164,7 @@ async fn single_bytes_do_not_extend_the_deadline() {
     let address = listen(ControllerLimiter::new(4096, Duration::from_millis(200)));
     let mut slow = connect(VOTER, address).await;
     let dribbling = async {
-        // The last byte is never sent, so that only the timeout can end it.
+        // The last byte is never sent, so that only the timeout can end the connection.
         for byte in &PREFACE[..23] {
             let _ = slow.write_all(&[*byte]).await;
             if let Ok(read) = timeout(Duration::from_millis(20), slow.read(&mut [0; 64])).await

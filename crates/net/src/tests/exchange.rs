@@ -30,7 +30,7 @@ async fn server(requests: usize, response: Vec<u8>) -> Stream {
     connect("127.0.0.1", port, &Security::Plaintext).await.unwrap()
 }
 
-/// An answer that has its correlation id also as its throttle time.
+/// A response whose throttle time equals its correlation ID.
 fn respond(id: i32) -> Vec<u8> {
     let response = ApiVersionsResponse { throttle_time_ms: id, ..Default::default() };
     encode_response(ApiKey::ApiVersions, VERSION, id, &response).unwrap().into_contiguous().to_vec()

@@ -36,13 +36,13 @@ struct Log {
     completed: Mutex<Vec<u8>>,
     release: Notify,
     released: Mutex<bool>,
-    /// The next answers about the quotas of addresses.
+    /// The results of the next checks of the connection rate quota.
     admissions: Mutex<VecDeque<Result<(), Duration>>>,
 }
 
-/// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released,
-/// `s`ilent, `c`lose, `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an
-/// answer, `p`anic, `n`ame of the principal.
+/// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released, `s`ilent, `c`lose,
+/// `b`ig response, `h`old the thread until released, `t`hrottle, `m`ute without a response, `p`anic, `n`ame of the
+/// principal.
 #[derive(Clone)]
 struct TestDispatcher {
     log: Arc<Log>,
@@ -106,7 +106,7 @@ impl ConnectionDispatcher for TestDispatcher {
 }
 
 const THROTTLE: Duration = Duration::from_millis(1_500);
-/// Idle for longer than a busy machine keeps a thread of the test from going on.
+/// An idle timeout that exceeds the scheduling delays of a busy machine.
 const IDLE: Duration = Duration::from_millis(1_500);
 
 pub(super) struct Net {
@@ -224,7 +224,7 @@ fn a_thread_that_stands_still_is_replaced_and_its_clients_come_back() {
     assert!(is_closed(&mut neighbour) && is_closed(&mut holder), "they hear that they have to come back");
     assert_eq!(response(&mut latest)[1], 4, "who waited for the thread is served by the new one");
 
-    // One that gets on is left alone.
+    // A responsive thread is not replaced.
     net.runtime.block_on(net.threads.replace_stuck(Duration::from_secs(60)));
     latest.write_all(&request(b'e', 5)).unwrap();
     assert_eq!(response(&mut latest)[1], 5);
@@ -238,8 +238,7 @@ fn produce_overlaps_produce_and_everything_else_waits() {
     let requests = [request(b'w', 1), request(b'w', 2), request(b'w', 3), request(b'e', 4), request(b'w', 5)].concat();
     socket.write_all(&requests).unwrap();
     eventually("three waiting requests begin", || net.log.begun.lock().len() == 3);
-    // A second connection that gets its answer shows that the first had its turn, and began no
-    // more.
+    // A response on a second connection shows that the first was polled, and started no more requests.
     let mut other = net.connect();
     for id in 50..60 {
         other.write_all(&request(b'e', id)).unwrap();
@@ -281,7 +280,7 @@ fn a_connection_that_announces_much_costs_nothing() {
         socket.write_all(&(90i32 << 20).to_be_bytes()).unwrap();
         socket.write_all(&[1; 1024]).unwrap();
     }
-    // Others are served meanwhile.
+    // Other connections are served meanwhile.
     let mut socket = net.connect();
     for id in 0..50 {
         socket.write_all(&request(b'e', id)).unwrap();
@@ -296,7 +295,7 @@ fn requests_that_are_sent_ahead_do_not_multiply_unread_responses() {
     let mut socket = net.connect();
     socket.write_all(&Vec::from_iter((0..60).flat_map(|id| request(b'b', id)))).unwrap();
     socket.peek(&mut [0]).unwrap();
-    // The kernel's buffers take a few.
+    // A few responses fit into the kernel's buffers.
     assert!(net.log.begun.lock().len() < 30);
     assert!((0..60).all(|id| response(&mut socket)[0] == id));
 }
@@ -328,7 +327,7 @@ fn rejections_end_the_connection_after_what_came_before() {
 fn what_was_sent_before_a_client_hung_up_is_carried_out() {
     let net = serve(config());
     let mut socket = net.connect();
-    // More than may be in flight. The first holds the thread until the end of the connection has arrived.
+    // Send more requests than may be in flight. The first blocks the thread until EOF has arrived.
     let requests: Vec<u8> = (0..200).flat_map(|id| request(if id == 0 { b'h' } else { b's' }, id)).collect();
     socket.write_all(&requests).unwrap();
     socket.shutdown(Shutdown::Write).unwrap();

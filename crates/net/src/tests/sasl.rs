@@ -46,7 +46,7 @@ pub(super) fn authenticate(socket: &mut TcpStream, token: &'static str) -> SaslA
     ask(socket, &SaslAuthenticateRequest { auth_bytes: token.into() }, 2)
 }
 
-/// The test's dispatcher repeats a frame of this kind.
+/// Whether the test dispatcher echoes a request on this connection.
 fn is_served(socket: &mut TcpStream) -> bool {
     let request = frame_of(b"e1234567").into_contiguous();
     socket.write_all(&request).is_ok() && read_frame(socket).is_ok_and(|response| response == b"e1234567")
@@ -114,7 +114,7 @@ fn untrusted_clients_may_not_send_much() {
 
 #[test]
 fn a_session_that_is_over_has_to_be_renewed() {
-    // Long enough for a busy machine to answer within it.
+    // Long enough for a busy machine to respond before the session expires.
     let lifetime = Duration::from_millis(1_500);
     let net = serve_as(config(), None, Some(Arc::new(server(Some(lifetime)))));
     let mut socket = net.connect();

@@ -1,4 +1,4 @@
-//! TLS and the limits before a login, over real sockets.
+//! TLS and the limits before authentication, over real sockets.
 
 use std::io::{self, ErrorKind, Write};
 use std::sync::Arc;
@@ -148,7 +148,7 @@ fn large_requests_and_responses_arrive_whole() {
         let mut stream = connect(HOST, net.address.port(), &keys.client(None, None)).await.unwrap();
         stream.write_u32(u32::try_from(body.len()).unwrap()).await.unwrap();
         stream.write_all(&body).await.unwrap();
-        // More answers than the socket takes, so that the end of one waits in TLS's buffer.
+        // The responses exceed the socket's buffer, so that the end of one waits in the TLS buffer.
         stream.write_all(&(0..12).flat_map(|id| request(b'b', id)).collect::<Vec<u8>>()).await.unwrap();
         stream.flush().await.unwrap();
         assert!(respond(&mut stream).await.unwrap() == body);

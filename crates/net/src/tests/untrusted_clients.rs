@@ -1,4 +1,4 @@
-//! What untrusted clients may not do to others, over real sockets.
+//! Tests, over real sockets, that untrusted clients cannot starve other clients.
 
 use std::cell::RefCell;
 use std::io::{ErrorKind, Read, Write};
@@ -11,7 +11,7 @@ use super::{Net, config, eventually, frame_of, is_closed, request, response, ser
 use crate::NetworkConfig;
 
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// An empty SETTINGS frame, which an HTTP/2 client begins with and a server, too.
+/// An empty SETTINGS frame, with which HTTP/2 clients and servers begin.
 const SETTINGS: &[u8; 9] = &[0, 0, 0, 4, 0, 0, 0, 0, 0];
 
 fn is_served(socket: &mut TcpStream, id: u8) -> bool {
@@ -31,7 +31,7 @@ fn with_grpc(config: NetworkConfig) -> Net {
     serve_with(config, Some(BoxCloneSyncService::new(service)))
 }
 
-/// Begins HTTP/2 and answers whether the other side does.
+/// Begins HTTP/2, and returns whether the server does too.
 fn speaks_http2(socket: &mut TcpStream) -> bool {
     let mut frame = [0; 9];
     socket.write_all(&[&PREFACE[..], SETTINGS].concat()).is_ok()
@@ -46,7 +46,7 @@ fn a_first_request_that_dribbles_in_ends_the_connection() {
     slow.set_read_timeout(Some(Duration::from_millis(20))).unwrap();
     let bytes = request(b'e', 1);
     let began = Instant::now();
-    // A byte now and then earns nothing; the last one is never sent.
+    // Occasional bytes do not extend the deadline. The last byte is never sent.
     let mut rest = bytes[..bytes.len() - 1].iter();
     loop {
         if let Some(byte) = rest.next() {
@@ -66,13 +66,13 @@ fn who_says_nothing_may_stay_until_places_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
-    // A later connection is closed, so the silent one's time is over too. It is still served.
+    // Once a later connection times out, the silent connection is past the timeout too, but is still served.
     let mut begun = net.connect();
     begun.write_all(&request(b'e', 1)[..3]).unwrap();
     assert!(is_closed(&mut begun));
     assert!(is_served(&mut silent, 2));
 
-    // Six of eight places are taken: some have to go, until enough are free again.
+    // Six of eight slots are taken, so silent connections are closed until enough slots are free.
     let others: Vec<TcpStream> = (0..5).map(|_| net.connect()).collect();
     others.iter().for_each(|socket| socket.set_nonblocking(true).unwrap());
     let has_ended = |socket: &TcpStream| match socket.peek(&mut [0]) {
@@ -109,7 +109,7 @@ fn a_full_house_still_lets_brokers_in_and_no_client() {
     let mut broker = net.connect();
     assert!(speaks_http2(&mut broker), "a broker beyond max.connections");
     let mut broker = net.connect();
-    // Key, version, correlation id, and the name of the one who asks.
+    // API key, version, correlation ID and client ID.
     let by_name = frame_of(b"e\x06\0\0\0\0\0\0\0\x08broker-1").into_contiguous();
     broker.write_all(&by_name).unwrap();
     assert!(response_or_end(&mut broker).is_some(), "a broker that speaks Kafka's protocol");
@@ -151,7 +151,7 @@ fn a_storm_of_connects_waits_and_nobody_is_rejected() {
     for (id, socket) in sockets.iter_mut().enumerate() {
         assert!(is_served(socket, id as u8));
     }
-    // A second's worth at once, the others one by one: never faster, whatever the machine does.
+    // After a burst of one second's connections the rate applies, so this lower bound holds on any machine.
     assert!(began.elapsed() >= Duration::from_millis(900), "40 connections in {:?}", began.elapsed());
 }
 
@@ -166,8 +166,8 @@ fn a_spent_budget_is_won_back_from_who_does_not_go_on() {
         socket
     };
     let holders: RefCell<Vec<TcpStream>> = RefCell::new((0..3).map(|_| hold()).collect());
-    // They send as much as is taken, and then nothing. One that is too slow on a busy machine
-    // begins again.
+    // The clients send as much as the server accepts, and then stall. A client that times out on a busy machine starts
+    // again.
     eventually("the budget is spent", || {
         for socket in holders.borrow_mut().iter_mut() {
             let written = socket.write(&[1; 64 << 10]);

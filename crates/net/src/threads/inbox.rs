@@ -5,8 +5,8 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::threads::serve::Accepted;
 
-/// New connections and requests for a sign of life, for one network thread. The limits on
-/// connections bound its size, because waiting ones are counted.
+/// New connections and liveness probes for one network thread. The connection limits bound the queue, because queued
+/// connections count against them.
 #[derive(Default)]
 pub(crate) struct Inbox {
     waiting: Mutex<Waiting>,
@@ -33,7 +33,7 @@ impl Inbox {
         Ok(())
     }
 
-    /// Asks the thread for a sign of life. It answers unless a request blocks it.
+    /// Sends a liveness probe. The thread responds unless a request blocks it.
     pub(crate) fn ask(&self) -> oneshot::Receiver<()> {
         let (response, responded) = oneshot::channel();
         self.waiting.lock().questions.push(response);
@@ -57,7 +57,7 @@ impl Inbox {
             {
                 let mut waiting = self.waiting.lock();
                 for response in waiting.questions.drain(..) {
-                    // Nobody may wait any more.
+                    // The prober may have stopped waiting.
                     let _ = response.send(());
                 }
                 if waiting.closed {

@@ -50,7 +50,7 @@ impl NetworkThreads {
     /// Starts the threads.
     ///
     /// # Errors
-    /// The system gives no more threads or no event queue.
+    /// A thread or an event queue cannot be created.
     pub fn start(config: NetworkConfig, dispatcher: Arc<dyn Dispatcher>) -> io::Result<NetworkThreads> {
         let shared = Shared::new(dispatcher, config);
         let count = shared.config.num_network_threads.max(1);
@@ -67,13 +67,13 @@ impl NetworkThreads {
     /// their thread.
     ///
     /// # Errors
-    /// The system refuses a thread or an event queue. The new limits apply nevertheless.
+    /// A thread or an event queue cannot be created. The new limits still apply.
     pub fn reconfigure(&self, config: &NetworkConfig) -> io::Result<()> {
         self.shared.limits.reconfigure(config);
         self.shared.rate.set(config.max_connection_creation_rate);
         let mut threads = self.threads.lock();
         let count = config.num_network_threads.max(1);
-        // The list is empty after a stop.
+        // The list is empty after shutdown, when no thread may be started.
         while !threads.is_empty() && threads.len() < count {
             let next = NetworkThread::start(threads.len(), &self.shared)?;
             threads.push(next);
@@ -82,7 +82,7 @@ impl NetworkThreads {
         Ok(())
     }
 
-    /// Bytes that all connections use.
+    /// The request memory budget that all connections share.
     #[cfg(test)]
     pub(crate) fn budget(&self) -> &Arc<ByteBudget> {
         &self.shared.budget
@@ -110,7 +110,7 @@ impl NetworkThreads {
         &self.shared.rate
     }
 
-    /// Passes a connection to the next thread. Returns false after a stop.
+    /// Passes a connection to the next thread. Returns false after shutdown.
     pub(crate) fn assign(&self, accepted: Accepted) -> bool {
         let threads = self.threads.lock();
         let turn = self.next.fetch_add(1, Ordering::Relaxed);
@@ -120,9 +120,9 @@ impl NetworkThreads {
         }
     }
 
-    /// Replaces threads that do not respond within `max_wait` because a request blocks them. Their
-    /// connections are closed. So clients reconnect at once and reach another thread, instead of
-    /// waiting for their timeouts. A replaced thread ends when its request returns.
+    /// Replaces threads that do not respond within `max_wait` because a request blocks them. Their connections are
+    /// closed, so that clients reconnect to another thread immediately instead of timing out. A replaced thread ends
+    /// when its request returns.
     pub async fn replace_stuck(&self, max_wait: Duration) {
         let questions: Vec<(usize, Arc<Inbox>, _)> = {
             let threads = self.threads.lock();
@@ -173,7 +173,8 @@ impl NetworkThreads {
 impl NetworkThread {
     fn start(index: usize, shared: &Shared) -> io::Result<NetworkThread> {
         let runtime = current_thread().max_blocking_threads(MAX_DISK_READERS).thread_name("disk-reader").build()?;
-        let (inbox, sockets) = (Arc::new(Inbox::default()), Arc::new(OpenSockets::default()));
+        let inbox = Arc::new(Inbox::default());
+        let sockets = Arc::new(OpenSockets::default());
         let serving = serve_arrivals(Arc::clone(&inbox), Arc::clone(&sockets), shared.clone());
         let run = move || LocalSet::new().block_on(&runtime, serving);
         let thread = std::thread::Builder::new().name(format!("network-{index}")).spawn(run)?;

@@ -19,7 +19,7 @@ use crate::log_rate::SharedLogLimiter;
 use crate::metrics::{ListenerMetrics, OpenConnection};
 use crate::stream::{DetachedStream, OpenSockets, Stream, TLS_HANDSHAKE};
 
-/// Lines in ten seconds about clients of a listener that were closed before they were known.
+/// The maximum number of log lines about rejected connections, per listener in ten seconds.
 const REJECTION_LINES: u32 = 20;
 
 /// What the connections of one listener share.
@@ -28,12 +28,12 @@ pub(crate) struct ListenerState {
     pub(crate) http2: Option<Http2>,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) pending_authentications: PendingAuthentications,
-    /// Each listener has its own, so that brokers do not wait behind the clients of another.
+    /// Each listener has its own handshake threads, so that brokers do not wait behind another listener's clients.
     pub(crate) handshakes: HandshakeThreads,
     rejections: SharedLogLimiter,
 }
 
-/// Takes a connection that has begun HTTP/2, with its caller and with what counts it.
+/// Takes over a connection that has begun HTTP/2, with its caller and the guards for its limits and metrics.
 pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, Box<dyn Send>) + Send + Sync>;
 
 /// Where a listener's HTTP/2 is served.
@@ -55,8 +55,8 @@ pub(crate) struct Accepted {
 
 impl ListenerState {
     pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
-        let (pending_authentications, rejections) =
-            (PendingAuthentications::default(), SharedLogLimiter::new(REJECTION_LINES));
+        let pending_authentications = PendingAuthentications::default();
+        let rejections = SharedLogLimiter::new(REJECTION_LINES);
         let handshakes = HandshakeThreads::for_listeners();
         Arc::new(ListenerState { security, http2, metrics, pending_authentications, handshakes, rejections })
     }
@@ -75,11 +75,12 @@ impl ListenerState {
     }
 
     fn log_end(&self, peer: &Peer, end: &End, is_known: bool) {
-        let (client, listener) = (peer.address, &*peer.listener);
+        let client = peer.address;
+        let listener = &*peer.listener;
         match end {
             End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
             End::Idle(_) | End::FirstRequest(_) => tracing::debug!(%client, "closed: {end}"),
-            // A client that is turned away comes back at once, so those lines are limited.
+            // Rejected clients reconnect immediately, so rejections go to the rate-limited arm below.
             _ if is_known && !matches!(end, End::Frame(FrameError::Tls) | End::Full | End::Silent(_)) => {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }
@@ -135,7 +136,7 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
     }
 }
 
-/// Performs the TLS handshake, if there is one, and settles whether the client has to log in.
+/// Performs the TLS handshake, if any, and decides whether the client has to authenticate with SASL.
 async fn begin(
     mut stream: Stream,
     peer: &Arc<Peer>,
@@ -143,7 +144,8 @@ async fn begin(
     pending: Option<PendingAuthentication>,
 ) -> Result<(Stream, Identity), End> {
     let security = &listener.security;
-    let (mut principal, mut previous) = (security.default_principal(), None);
+    let mut principal = security.default_principal();
+    let mut previous = None;
     let provisional = security.provisional.clone().filter(|auth| auth.outcome().is_none());
     if let Some(tls) = &security.tls {
         let mut first = [0];
@@ -158,7 +160,8 @@ async fn begin(
             if provisional.is_none() {
                 tls.wait_until_current().await;
             }
-            let (tls, names_user) = (tls.clone(), security.sasl.is_none());
+            let tls = tls.clone();
+            let names_user = security.sasl.is_none();
             let handshake = listener.handshakes.run(async move {
                 let stream = stream.accept_tls(&tls).await?;
                 let user = if names_user { stream.certified_user(&tls)? } else { None };
@@ -170,7 +173,8 @@ async fn begin(
         }
     }
     let mut identity = Identity::new(peer, principal, listener.metrics.clone());
-    (stream.provisional, identity.provisional) = (provisional.clone(), provisional);
+    stream.provisional = provisional.clone();
+    identity.provisional = provisional;
     if previous.is_some() {
         identity.uses_previous_protocol();
     }

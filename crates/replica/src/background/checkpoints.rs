@@ -81,8 +81,8 @@ fn write_in(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partit
     directory.disk.set_checkpoint_since(None);
 }
 
-/// Whether a checkpoint file that this process wrote is missing or corrupt. The next checkpoint then
-/// writes all of them.
+/// Whether a checkpoint file that this process wrote is missing or corrupt. The next checkpoint then writes all
+/// checkpoint files.
 pub(crate) fn find_corrupt_checkpoints(directory: &Arc<Directory>, core: &Core) -> bool {
     let mut last = directory.checkpointed.lock();
     if last.is_none() || directory.is_offline() {
@@ -101,7 +101,7 @@ pub(crate) fn find_corrupt_checkpoints(directory: &Arc<Directory>, core: &Core) 
 
 /// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
 pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
-    // Cleared first: a request from now on may be too late for this write and causes another one.
+    // The flag is cleared first, because a request from now on may be too late for this write and causes another one.
     directory.checkpoint_queued.store(false, Ordering::Release);
     let mut offsets = CheckpointedOffsets::default();
     let mut checkpoints = Vec::new();
@@ -120,7 +120,7 @@ pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Part
         }
     }
     let mut unopened = directory.unopened.lock();
-    // A replica of this name has been created since.
+    // Drop the recovery point of an unopened replica once a new replica with the same name exists.
     unopened.retain(|name, _| !offsets.recovery_points.contains_key(name));
     offsets.recovery_points.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), *recovery_point)));
     drop(unopened);

@@ -96,8 +96,8 @@ impl Cleaner {
         self.ended(&run, &outcome)
     }
 
-    /// Records the outcome of a compaction from [`choose`](Cleaner::choose). Returns whether
-    /// another may start at once.
+    /// Records the outcome of a compaction from [`choose`](Cleaner::choose). Returns whether another may start
+    /// immediately.
     pub fn ended(&self, run: &CompactionRun, outcome: &Result<(), CompactionError>) -> bool {
         self.state.lock().queue.end(run.partition().at, outcome)
     }

@@ -7,7 +7,7 @@ use raftsman_types::TopicIdPartition;
 /// every log that is due then gets one turn.
 #[derive(Debug, Default)]
 pub(crate) struct CompactionQueue {
-    /// The rest of this round, the next log last.
+    /// The logs that remain in this round, in reverse order.
     round: Vec<TopicIdPartition>,
     /// Logs that are being compacted.
     busy: HashSet<TopicIdPartition>,
@@ -33,7 +33,7 @@ impl CompactionQueue {
         self.busy.insert(at)
     }
 
-    /// Records the outcome of a compaction. Returns whether another may start at once.
+    /// Records the outcome of a compaction. Returns whether another may start immediately.
     pub fn end(&mut self, at: TopicIdPartition, outcome: &Result<(), CompactionError>) -> bool {
         self.busy.remove(&at);
         match outcome {

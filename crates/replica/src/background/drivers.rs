@@ -43,7 +43,8 @@ impl Threads {
 
     fn start_cleaners(&self, threads: &mut Vec<JoinHandle<()>>, inner: &Arc<Replicas>) -> std::io::Result<()> {
         for number in self.cleaner.threads_to_start() {
-            let (cleaner, inner) = (Arc::clone(&self.cleaner), Arc::downgrade(inner));
+            let cleaner = Arc::clone(&self.cleaner);
+            let inner = Arc::downgrade(inner);
             let thread = std::thread::Builder::new().name("log-cleaner".to_owned());
             threads.push(thread.spawn(move || cleaner::drive(&cleaner, number, &inner))?);
         }
@@ -65,24 +66,30 @@ impl Drivers for Threads {
         self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         let mut threads = self.threads.lock();
         for directory in inner.directories.iter() {
-            let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
+            let core = Arc::clone(&inner.core);
+            let directory = Arc::clone(directory);
             let thread = std::thread::Builder::new().name("flusher".to_owned());
             threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
         }
         for directory in inner.directories.iter() {
-            let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
+            let core = Arc::clone(&inner.core);
+            let directory = Arc::clone(directory);
+            let inner = Arc::downgrade(inner);
             let thread = std::thread::Builder::new().name("write-behind".to_owned());
             threads.push(thread.spawn(move || write_behind::drive(&core, &directory, &inner))?);
         }
         inner.core.scrubber.set_settings(ScrubSettings::of(&inner.core.image(), &inner.core.config));
         for directory in inner.directories.iter() {
-            let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
+            let core = Arc::clone(&inner.core);
+            let directory = Arc::clone(directory);
+            let inner = Arc::downgrade(inner);
             let progress = scrubber::load_progress(&core, &directory);
             let thread = std::thread::Builder::new().name("log-scrubber".to_owned());
             threads.push(thread.spawn(move || scrubber::drive(&core, &directory, &inner, progress))?);
         }
         self.start_cleaners(&mut threads, inner)?;
-        let (core, inner) = (Arc::clone(&inner.core), Arc::downgrade(inner));
+        let core = Arc::clone(&inner.core);
+        let inner = Arc::downgrade(inner);
         let thread = std::thread::Builder::new().name("replica-keeper".to_owned());
         threads.push(thread.spawn(move || housekeeping::drive(&core, &inner))?);
         Ok(())
@@ -101,8 +108,9 @@ impl Drivers for Threads {
             return Ok(());
         }
         for _ in 0..inner.core.config.mover_threads.unwrap_or(inner.directories.len()).max(1) {
-            let (moves, core, directories) =
-                (Arc::clone(&inner.moves), Arc::clone(&inner.core), Arc::clone(&inner.directories));
+            let moves = Arc::clone(&inner.moves);
+            let core = Arc::clone(&inner.core);
+            let directories = Arc::clone(&inner.directories);
             let thread = std::thread::Builder::new().name("replica-mover".to_owned());
             threads.push(thread.spawn(move || moves.drive(&core, &directories))?);
         }

@@ -23,13 +23,14 @@ pub(crate) struct FlushRound {
 }
 
 impl FlushRound {
-    /// Covers the records that these logs have written until now.
+    /// Begins a group commit of the records that the `dirty` partitions have appended so far.
     pub fn begin(
         core: &Arc<Core>,
         directory: &Arc<Directory>,
         dirty: impl ExactSizeIterator<Item = Arc<Partition>>,
     ) -> FlushRound {
-        let (mut journalled, mut tickets) = (Vec::with_capacity(dirty.len()), Vec::new());
+        let mut journalled = Vec::with_capacity(dirty.len());
+        let mut tickets = Vec::new();
         let mut is_awaited = false;
         for partition in dirty {
             let Some((ticket, delays_acks)) = partition.begin_flush(directory) else { continue };
@@ -47,7 +48,8 @@ impl FlushRound {
 
     /// Writes the journal, syncs the files, and reports the results to the logs.
     pub fn complete(mut self) {
-        let (began, uses_journal) = (Instant::now(), !self.journalled.is_empty());
+        let began = Instant::now();
+        let uses_journal = !self.journalled.is_empty();
         let any = uses_journal || !self.tickets.is_empty();
         if uses_journal {
             self.commit_journal();
@@ -81,7 +83,8 @@ impl FlushRound {
     }
 
     fn commit_journal(&mut self) {
-        let (directory, journalled) = (&self.directory, self.journalled.drain(..));
+        let directory = &self.directory;
+        let journalled = self.journalled.drain(..);
         match directory.files.journal().commit() {
             Ok(commit) => {
                 let _held = HeldWakes::begin();
@@ -89,9 +92,11 @@ impl FlushRound {
             }
             Err(error) if error.is_transient() => {
                 tracing::debug!(directory = %directory.path.display(), "falling back to an fsync of each log: {error}");
-                let ticket = |partition: Arc<Partition>| Some((partition.begin_sync(directory).ok()??, partition));
-                let tickets = journalled.filter_map(|(partition, _)| ticket(partition));
-                self.tickets.extend(tickets.map(|(ticket, partition)| (partition, ticket)));
+                for (partition, _) in journalled {
+                    if let Ok(Some(ticket)) = partition.begin_sync(directory) {
+                        self.tickets.push((partition, ticket));
+                    }
+                }
             }
             Err(error) => directory.fail(&self.core, &error),
         }

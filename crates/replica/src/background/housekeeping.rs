@@ -27,11 +27,12 @@ pub(crate) struct Housekeeping {
     early_checkpoints: EarlyCheckpoints,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
-    /// When the leaders' copiers run next, if this broker has a bucket.
+    /// When the leaders' copiers run next, if this broker has object storage.
     copy_at: Option<MonotonicTime>,
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
-    /// The last answer of a controller whose session had passed when this was reported; at first the start.
+    /// The time of the last controller contact whose loss was logged, so that each loss is logged once. Initially the
+    /// startup time.
     reported_response: MonotonicTime,
 }
 
@@ -101,15 +102,8 @@ impl Housekeeping {
             }
         }
         self.remove_retired(inner);
-        if now >= self.retention_at && core.deletion_permit().is_none() {
-            self.retention_at = now + core.config.retention_check_interval.min(RETENTION_RETRY);
-        } else if now >= self.retention_at {
-            self.retention_at = now + core.config.retention_check_interval;
-            for partition in inner.replicas() {
-                partition.apply_retention();
-            }
-            let corrupt = inner.directories.iter().filter(|directory| find_corrupt_checkpoints(directory, core));
-            corrupt.for_each(|directory| directory.queue_checkpoint(core));
+        if now >= self.retention_at {
+            self.check_retention(inner, now);
         }
         if self.copy_at.is_some_and(|copy_at| now >= copy_at) {
             self.copy_at = next_copy(core);
@@ -125,9 +119,28 @@ impl Housekeeping {
 }
 
 impl Housekeeping {
-    /// Logs once that no controller answers.
+    /// Applies retention and schedules the rewrite of corrupt checkpoint files. Retries soon if deletion is suspended.
+    fn check_retention(&mut self, inner: &Replicas, now: MonotonicTime) {
+        let core = &inner.core;
+        if core.deletion_permit().is_none() {
+            self.retention_at = now + core.config.retention_check_interval.min(RETENTION_RETRY);
+            return;
+        }
+        self.retention_at = now + core.config.retention_check_interval;
+        for partition in inner.replicas() {
+            partition.apply_retention();
+        }
+        for directory in inner.directories.iter() {
+            if find_corrupt_checkpoints(directory, core) {
+                directory.queue_checkpoint(core);
+            }
+        }
+    }
+
+    /// Logs once that no controller responds.
     fn report_lost_contact(&mut self, core: &Core) {
-        let (now, last_response) = (core.now(), core.contact.last_response());
+        let now = core.now();
+        let last_response = core.contact.last_response();
         if last_response == self.reported_response || core.contact.is_live(now) || core.contact.is_listening(now) {
             return;
         }
@@ -140,8 +153,8 @@ impl Housekeeping {
              compaction are paused");
     }
 
-    /// Removes files of deleted replicas whose delay is over, for a limited time. It goes on with the
-    /// rest after the other work that is due.
+    /// Removes files of deleted replicas whose delay is over, for a limited time. The remaining files are removed after
+    /// the other work that is due.
     fn remove_retired(&mut self, inner: &Replicas) {
         let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
         let until = inner.core.now() + REMOVAL_TIME;
@@ -165,7 +178,8 @@ fn next_copy(core: &Core) -> Option<MonotonicTime> {
 /// Without a controller, leaders depend on their followers. This asks the followers whether they
 /// still follow, and fails the requests that wait on a leader that cannot continue.
 fn check_cut_off_leaders(inner: &Replicas) {
-    let (core, now) = (&inner.core, inner.core.now());
+    let core = &inner.core;
+    let now = inner.core.now();
     let was_paused = core.contact.detect_pause(now);
     if was_paused || core.contact.is_stale(now) {
         core.followers.probe();

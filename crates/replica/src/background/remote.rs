@@ -1,4 +1,4 @@
-//! The task that drives object storage. It runs only if a bucket is configured.
+//! The task that drives object storage. It runs only if object storage is configured.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use crate::background::housekeeping::TICK;
 use crate::partition::core::Core;
 use crate::partition::remote::Remote;
 
-/// The shortest and the longest pause after the controller has taken no change.
+/// The bounds of the backoff after the controller has accepted none of the remote log changes.
 const MIN_COMMIT_PAUSE: Duration = Duration::from_millis(20);
 const MAX_COMMIT_PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs until it is aborted, which ends all its work.
+/// Runs object storage operations and sends remote log changes to the controller. Aborting the task cancels both.
 pub(crate) async fn drive(core: Arc<Core>, remote: Arc<Remote>) {
     tokio::join!(run_work(&core, &remote), send_commits(&core, &remote));
 }

@@ -12,9 +12,10 @@ use crate::partition::{Partition, ScrubError};
 use crate::scrub::pacer::{Pacer, SEGMENT_COST_BYTES};
 use crate::scrub::schedule::{ScrubProgress, rank};
 
-/// A broker that has just started needs its disks to catch up. A shorter interval shortens this.
+/// The delay before scrubbing starts, because a restarted broker needs its disks to catch up. Capped at the scrub
+/// interval.
 const STARTUP_DELAY: Duration = Duration::from_secs(300);
-/// The wall clock may jump while the thread sleeps.
+/// Sleeps are limited, because the wall clock may jump while the thread sleeps.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
@@ -23,7 +24,7 @@ const MAX_ATTEMPTS: usize = 10;
 /// The scrubber uses the disk for at most a fifth of the time.
 const YIELD_FACTOR: u32 = 4;
 
-/// Makes the stored progress visible, before the thread starts.
+/// Loads a directory's scrub progress and publishes it for status reports. Called before the thread starts.
 pub(crate) fn load_progress(core: &Core, directory: &Directory) -> ScrubProgress {
     let stored = match directory.files.read_scrub_file() {
         Ok(None) => Ok(ScrubProgress::never(core.wall_time())),
@@ -70,7 +71,8 @@ struct Pass<'a> {
 
 impl<'a> Pass<'a> {
     fn new(core: &'a Core, directory: &'a Arc<Directory>, progress: ScrubProgress) -> Pass<'a> {
-        let (pacer, saved_at) = (Pacer::new(YIELD_FACTOR), Instant::now());
+        let pacer = Pacer::new(YIELD_FACTOR);
+        let saved_at = Instant::now();
         Pass { core, directory, progress, total_bytes: 0, pacer, saved_at, has_skipped: false }
     }
 
@@ -108,7 +110,9 @@ impl<'a> Pass<'a> {
         if from == 0 {
             self.core.scrubber.failures.lock().remove(&replica.at);
         }
-        let (mut next, mut attempts, mut is_intact) = (Some(from), 0, true);
+        let mut next = Some(from);
+        let mut attempts = 0;
+        let mut is_intact = true;
         while let Some(offset) = next.filter(|offset| *offset <= end) {
             self.progress.cursor = Some((rank, offset));
             if self.saved_at.elapsed() >= SAVE_INTERVAL {
@@ -132,7 +136,7 @@ impl<'a> Pass<'a> {
             };
             attempts = 0;
         }
-        // The other files are rebuilt from the batches, so these have to be repaired first.
+        // A replica's derived files are rebuilt from its batches, so they are checked only if the batches are intact.
         match is_intact.then(|| replica.scrub_side_files()) {
             Some(Err(ScrubError::Retry(cause))) => self.skip(replica, &cause),
             _ => ControlFlow::Continue(()),
@@ -149,7 +153,8 @@ impl<'a> Pass<'a> {
         if !self.pacer.count(bytes) {
             return ControlFlow::Continue(());
         }
-        let (scrubber, settings) = (&self.core.scrubber, self.core.scrubber.settings());
+        let scrubber = &self.core.scrubber;
+        let settings = self.core.scrubber.settings();
         let rate = settings.bytes_per_second(self.total_bytes);
         let is_running = self.pacer.pause(rate, |pause| scrubber.sleep(settings, pause));
         self.continue_if(is_running)

@@ -11,13 +11,14 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 
-/// One step writes up to this many logs or bytes, and a pause follows. If everything were written at
-/// once, the journal's writes would wait behind it.
+/// One step writes up to this many logs or bytes, and a pause follows. If everything were written in one step, the
+/// journal's writes would wait behind it.
 const MAX_STEP_LOGS: usize = 8;
 const MAX_STEP_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// One turn of a journal.
+/// One rotation of a journal: writes the journalled batches to their segments, syncs those, and frees the journal
+/// space.
 pub(crate) struct WriteBehind {
     core: Arc<Core>,
     directory: Arc<Directory>,
@@ -30,34 +31,38 @@ impl WriteBehind {
         if directory.is_offline() {
             return None;
         }
-        let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
+        let core = Arc::clone(&inner.core);
+        let directory = Arc::clone(directory);
         let mut turn = WriteBehind { core, directory, unwritten: Vec::new(), unsynced: Vec::new() };
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.journal_failed(error)).ok()?;
         let replicas = inner.partitions.read();
-        // The others have been deleted, or are being closed under the journal pin.
+        // Journalled partitions that are not in the map have been deleted, or are being closed under the journal pin.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }
 
     /// Returns whether there is more to do.
     pub fn step(&mut self) -> bool {
-        // Half of the files, so that the flushes have the others.
+        // Use at most half of the open file budget, and leave the rest to group commits.
         let has_space = self.unsynced.len() < self.directory.flushed_together_max() / 2;
         // Read before `is_offline`: a failed close takes the directory offline, then drops the pin.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
-        let has_worked = match () {
-            () if self.directory.is_offline() => return false,
-            () if has_space && !self.unwritten.is_empty() => self.write_some(),
-            () if !self.unsynced.is_empty() => self.sync(),
-            () if is_pinned => false,
-            () => {
-                match self.directory.files.journal().release() {
-                    Ok(()) => self.schedule_rest(),
-                    Err(error) => self.journal_failed(&error),
-                }
-                return false;
+        if self.directory.is_offline() {
+            return false;
+        }
+        let has_worked = if has_space && !self.unwritten.is_empty() {
+            self.write_some()
+        } else if !self.unsynced.is_empty() {
+            self.sync()
+        } else if is_pinned {
+            false
+        } else {
+            match self.directory.files.journal().release() {
+                Ok(()) => self.schedule_rest(),
+                Err(error) => self.journal_failed(&error),
             }
+            return false;
         };
         if !has_worked {
             self.postpone();
@@ -66,7 +71,8 @@ impl WriteBehind {
     }
 
     fn write_some(&mut self) -> bool {
-        let (mut logs, mut bytes) = (0, 0);
+        let mut logs = 0;
+        let mut bytes = 0;
         while logs < MAX_STEP_LOGS
             && bytes < MAX_STEP_BYTES
             && let Some(partition) = self.unwritten.pop()
@@ -74,7 +80,8 @@ impl WriteBehind {
             let Ok(ticket) = partition.begin_sync(&self.directory) else { return false };
             if let Some(ticket) = ticket {
                 ticket.begin();
-                (logs, bytes) = (logs + 1, bytes + ticket.deferred_bytes());
+                logs += 1;
+                bytes += ticket.deferred_bytes();
                 self.unsynced.push((partition, ticket));
             }
         }

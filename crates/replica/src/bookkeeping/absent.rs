@@ -12,12 +12,12 @@ use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicParti
 use crate::partition::core::Directory;
 use crate::requests::unavailable::ReplicaUnavailable;
 
-/// A replica whose log is damaged below the flushed offset or cannot be converted.
+/// A replica whose log is corrupt below the flushed offset or cannot be converted.
 pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
-    /// Whether its files are fine, but have old messages that cannot be converted. They are kept
-    /// when the replica is copied again.
+    /// Whether the replica's files are intact, but have old messages that cannot be converted. They are kept when the
+    /// replica is copied again.
     pub is_intact: bool,
 }
 
@@ -49,15 +49,15 @@ pub(crate) struct AbsentReplicas {
 /// Replicas that the metadata counts on but that do not exist, and cannot be in a failed directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MissingReplicas {
-    /// They existed, so records in them may be lost.
+    /// Replicas that are known to have existed, so their records may be lost.
     pub gone: BTreeSet<TopicIdPartition>,
     /// Replicas without evidence of data loss: either they were never created, so no record was
     /// acknowledged while the metadata relied on them, or they exist but may be outdated.
     pub unconfirmed: BTreeSet<TopicIdPartition>,
 }
 
-/// Whether the metadata takes it for granted that a broker has a partition's files from before its
-/// deletion, or has copied them since. An unclean election does not.
+/// Whether the metadata assumes that this broker has an undeleted partition's records, either from before the deletion
+/// or copied since. That is not assumed after an unclean election.
 pub(crate) fn relies_on_old_files(
     image: &MetadataImage,
     at: TopicIdPartition,

@@ -31,7 +31,8 @@ impl AwaitedReplicas {
         self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// The number of replicas for which waiting may help. Once that is zero it stays so.
+    /// The number of awaited replicas, excluding those that `is_hopeless` says cannot catch up. Once zero, it stays
+    /// zero.
     pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
         let mut awaited = self.0.lock();
         let awaited = awaited.as_mut()?;
@@ -43,7 +44,8 @@ impl AwaitedReplicas {
     }
 }
 
-/// Without a leader there is nothing to copy. A replica that a move is adding was never counted on.
+/// Whether this broker's replica has yet to rejoin the ISR. Leaderless partitions have nothing to copy, and nothing
+/// depends on a replica that a reassignment is adding, so both are excluded.
 fn is_catching_up(state: &PartitionImage, me: BrokerId) -> bool {
     state.leader.is_some() && state.has_replica(me) && !state.isr.contains(&me) && !state.adding_replicas.contains(&me)
 }

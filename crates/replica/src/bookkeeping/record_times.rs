@@ -7,8 +7,7 @@ use raftsman_types::{MonotonicTime, Offset, TopicIdPartition};
 /// The offset that a consumer reads next.
 pub(crate) type Position = (TopicIdPartition, Offset);
 
-/// How long an unused time is kept. Longer than the usual interval between two requests for
-/// metrics.
+/// How long an unused record timestamp stays cached. Longer than the usual interval between two requests for metrics.
 const KEPT: Duration = Duration::from_secs(300);
 
 /// Times of records that were read from the logs' files, so that a consumer that does not advance

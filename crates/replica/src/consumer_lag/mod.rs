@@ -25,7 +25,7 @@ use crate::publish::address_of;
 /// The longest time that one request spends on lookups in the logs' files. Positions are looked up
 /// in the order of the request. The time is well below the timeout of a broker that asks a leader.
 const FILE_LOOKUPS: Duration = Duration::from_millis(200);
-/// The longest time spent on lookups from the disk after an answer.
+/// The longest time spent on lookups from the disk after a response.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// What a consumer has not read yet in a partition.
@@ -33,19 +33,21 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 pub struct ConsumerLag {
     /// The number of committed offsets from the consumer's position on.
     pub records: i64,
-    /// The age of the first record among them, or zero if there is none. `None` if the record has
-    /// no timestamp, or if its time has to be read from the disk first: ask again then.
+    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp, or if its
+    /// time has to be read from the disk first: ask again then.
     pub age: Option<Duration>,
 }
 
 impl ReplicaManager {
-    /// What consumers at these positions have not read yet, in the same order. `None` for a
-    /// partition without a leader, or whose leader does not answer. Asks a leader only if this
-    /// broker has no in-sync replica. Never waits for a disk.
+    /// What consumers at these positions have not read yet, in the same order. `None` for a partition without a leader,
+    /// or whose leader does not respond. Asks a leader only if this broker has no in-sync replica. Never waits for a
+    /// disk.
     pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
-        let (image, me) = (self.inner.core.image(), self.inner.core.me());
+        let image = self.inner.core.image();
+        let me = self.inner.core.me();
         let mut responses = vec![None; positions.len()];
-        let (mut here, mut replicas) = (Vec::new(), Vec::new());
+        let mut here = Vec::new();
+        let mut replicas = Vec::new();
         let mut elsewhere = BTreeMap::<BrokerId, Vec<usize>>::new();
         for (index, (at, offset)) in positions.iter().enumerate() {
             let Some(partition) = image.partition(*at) else { continue };
@@ -74,7 +76,7 @@ impl ReplicaManager {
         responses
     }
 
-    /// Like [`consumer_lag`](Self::lag), from this broker's replicas only.
+    /// Like [`consumer_lag`](Self::consumer_lag), from this broker's replicas only.
     pub(crate) async fn local_consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         let replicas = positions.into_iter().map(|(at, offset)| Some((self.partition(at)?, offset)));
         self.consumer_lag_of(replicas.collect()).await
@@ -102,14 +104,15 @@ impl ReplicaManager {
             }
         };
         tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
-        // Without an answer the broker is stopping, or measuring has panicked.
+        // The channel closes without a result if the broker is shutting down or the measurement has panicked.
         responded.await.unwrap_or(nothing)
     }
 
     /// Measures the positions. Also returns the first unread records whose times are not in memory.
     fn look_at(&self, positions: &[Option<(Arc<Partition>, Offset)>]) -> (Vec<Option<ConsumerLag>>, Vec<Position>) {
         let core = &self.inner.core;
-        let (now, wall) = (core.now(), core.wall_time());
+        let now = core.now();
+        let wall = core.wall_time();
         let times = &self.inner.record_times;
         times.forget_old(now);
         let deadline = Instant::now() + FILE_LOOKUPS;

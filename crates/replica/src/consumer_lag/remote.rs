@@ -10,10 +10,10 @@ use super::{ConsumerLag, Position};
 use crate::partition::core::Core;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
-/// How long a leader may take to answer. It can be short, because metrics are requested again soon.
+/// How long a leader may take to respond. The timeout can be short, because metrics are requested again soon.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Asks a leader what is unread. The connection is closed afterwards, because the next request
+/// Asks a leader for the consumer lag at these positions. The connection is closed afterwards, because the next request
 /// comes much later.
 pub(super) async fn ask(
     core: &Core,

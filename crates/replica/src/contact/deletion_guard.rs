@@ -14,6 +14,7 @@ pub trait DeletionGuard: Debug + Send + Sync + 'static {
     /// Whether some logs are newer than the metadata, and no operator has confirmed that yet.
     fn is_metadata_outdated(&self) -> bool;
 
-    /// `own`, or the last known majority's time if the two are far apart. For times from which an expiry counts.
+    /// Returns this node's time `own`, or the last known time of the majority of nodes if the two are far apart. Use it
+    /// for timestamps on which an expiry is based.
     fn trusted_time(&self, own: WallTime) -> WallTime;
 }

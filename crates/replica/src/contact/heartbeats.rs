@@ -6,7 +6,7 @@ use raftsman_replication::{ControllerContact, FollowerConfirmation};
 use raftsman_types::MonotonicTime;
 use tokio::sync::Notify;
 
-/// The active controller's answer to a heartbeat.
+/// The active controller's response to a heartbeat.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct HeartbeatOutcome {
     /// Whether the controller has fenced this broker.
@@ -29,7 +29,7 @@ pub(crate) struct Contact {
     /// Whether unclean elections are allowed for topics without that setting in the metadata. True
     /// until a controller denies it.
     unclean_default: AtomicBool,
-    /// Notified when a controller answers a heartbeat or a follower answers a probe.
+    /// Notified on each heartbeat response from a controller and each probe response from a follower.
     news: Notify,
 }
 
@@ -51,7 +51,7 @@ impl Contact {
         result
     }
 
-    /// Records the controller's answer to a heartbeat that was sent at `sent`.
+    /// Records the controller's response to a heartbeat that was sent at `sent`.
     pub fn on_heartbeat_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) {
         self.unclean_default.store(response.unclean_leader_election.unwrap_or(true), Ordering::Relaxed);
         self.change(|rule| rule.on_heartbeat_response(sent, response.metadata_version));
@@ -72,14 +72,13 @@ impl Contact {
         self.change(ControllerContact::registered);
     }
 
-    /// Whether a controller answered within a session. If so, no other broker leads this broker's
+    /// Whether a controller responded within the session timeout. If so, no other broker leads this broker's
     /// partitions.
     pub fn is_live(&self, now: MonotonicTime) -> bool {
         micros(now) <= self.live_until.load(Ordering::Acquire)
     }
 
-    /// The send time of the last heartbeat whose answer counted as contact; before that, the start
-    /// time.
+    /// The send time of the last heartbeat whose response counted as contact; before that, the start time.
     pub fn last_response(&self) -> MonotonicTime {
         self.rule.lock().last()
     }
@@ -89,13 +88,13 @@ impl Contact {
         self.rule.lock().is_behind()
     }
 
-    /// Whether half a session has passed without an answer. From then on the followers are probed,
-    /// so that their answers are there when the contact ends.
+    /// Whether half a session has passed without a response. From then on the followers are probed, so that their
+    /// responses are there when the contact ends.
     pub fn is_stale(&self, now: MonotonicTime) -> bool {
         !self.is_live(now + self.session_timeout / 2)
     }
 
-    /// Whether a leader with this confirmation by its followers may answer clients.
+    /// Whether a leader with this confirmation by its followers may serve clients.
     pub fn may_serve(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
         self.rule.lock().may_serve(now, confirmation)
     }
@@ -108,7 +107,8 @@ impl Contact {
     /// leaders. librdkafka might ask the very broker that is paused, and would then wait until that
     /// broker continues.
     pub fn may_wait(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
-        let (rule, max_wait) = (self.rule.lock(), self.session_timeout / 2);
+        let rule = self.rule.lock();
+        let max_wait = self.session_timeout / 2;
         let is_backed = confirmation.lasts(now, self.session_timeout + max_wait) && !rule.is_deposed();
         now <= rule.live_until() + max_wait || rule.is_listening(now) || is_backed
     }
@@ -143,12 +143,12 @@ impl Contact {
         self.change(ControllerContact::stop_listening);
     }
 
-    /// Wakes the waiters after a follower has answered a probe.
+    /// Wakes the waiters after a follower has responded to a probe.
     pub fn on_probe_response(&self) {
         self.news.notify_waiters();
     }
 
-    /// Waits until `condition` holds. It may depend on controllers, followers and the time.
+    /// Waits until `condition` holds. The condition may depend on controllers, followers and the time.
     pub async fn wait_until(&self, condition: impl Fn() -> bool) {
         loop {
             let news = self.news.notified();

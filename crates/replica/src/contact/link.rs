@@ -23,7 +23,7 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// Returns an error code for each request, in order. The deadline is as for
     /// [`alter_partition`](Self::alter_partition), and at most one call is under way at a time.
     ///
-    /// The default suits brokers without a bucket, which never ask.
+    /// The default suits brokers without object storage, which never ask.
     fn alter_remote_logs(
         &self,
         requests: Vec<RemoteLogRequest>,
@@ -56,8 +56,8 @@ pub trait ControllerLink: Send + Sync + 'static {
 pub struct IsrChange {
     pub at: TopicIdPartition,
     pub leader_epoch: LeaderEpoch,
-    /// The partition epoch that the change is based on. The controller refuses the change on any
-    /// other.
+    /// The partition epoch that the change is based on. The controller rejects the change if its partition epoch
+    /// differs.
     pub partition_epoch: PartitionEpoch,
     /// The whole new ISR, each broker with the epoch that the leader knows it under (KIP-903).
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
@@ -71,7 +71,7 @@ pub struct IsrChange {
     pub intact_replica: Option<BrokerId>,
 }
 
-/// The controller's answer to one change. The partition's new state arrives with the metadata.
+/// The controller's response to one change. The partition's new state arrives with the metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsrChangeResult {
     pub at: TopicIdPartition,
@@ -79,10 +79,10 @@ pub struct IsrChangeResult {
     pub error: ErrorCode,
 }
 
-/// Why a request has no answer for any of its changes.
+/// Why a request has no response for any of its changes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IsrChangeFailure {
-    /// The request has no effect: it reached no active controller, or was refused as a whole.
+    /// The request has no effect: it reached no active controller, or was rejected as a whole.
     #[error("the controller did not accept the request: {0}")]
     NotTaken(String),
     /// The request may have taken effect, or may still do so.

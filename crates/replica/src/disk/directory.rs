@@ -42,7 +42,7 @@ pub(crate) trait DirectoryOwner: Sized {
 pub(crate) struct Directory<O: DirectoryOwner> {
     pub id: DirectoryId,
     pub path: PathBuf,
-    /// Access to its files, except for those inside partitions.
+    /// Access to the directory's files, except for those inside partitions.
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub turns: TurnSchedule,
@@ -53,18 +53,18 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// Whether a thread is checking that another disk works while this one hangs.
     pub is_compared: AtomicBool,
     pub generation: Generation,
-    /// What its checkpoint files contain, if this process has written them.
+    /// What the directory's checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
-    /// Whether its checkpoint files will be written at the next tick.
+    /// Whether the directory's checkpoint files will be written at the next tick.
     pub checkpoint_queued: AtomicBool,
-    /// Recovery points of replicas that had been flushed but could not be opened. They stay in the
-    /// checkpoint file, as proof for the next start that these replicas existed.
+    /// Recovery points of replicas that had been flushed but could not be opened. They stay in the checkpoint file, as
+    /// proof for the next startup that these replicas existed.
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
     /// Deleted replicas whose files still exist.
     pub retired: RetiredReplicas,
     pub kept: KeptReplicas,
     pub quarantine: Quarantine,
-    /// The number of replicas and copies in it.
+    /// The number of replicas in this directory, including future replicas of moves between directories.
     pub replicas: AtomicUsize,
     owner: Weak<O>,
     space: DiskSpace,
@@ -122,7 +122,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.offline.load(Ordering::Acquire)
     }
 
-    /// `None` for a broker's only directory.
+    /// The threads that run this directory's blocking disk calls. `None` if the broker has only one log directory.
     pub fn io_threads(&self) -> Option<&IoThreads> {
         self.files.file_system().io_threads()
     }
@@ -137,7 +137,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.disk.is_write_stuck() && !self.is_offline()
     }
 
-    /// Whether it gets no new replicas (KIP-1066).
+    /// Whether the directory gets no new replicas (KIP-1066).
     pub fn is_cordoned(&self) -> bool {
         self.cordoned.load(Ordering::Acquire)
     }
@@ -163,7 +163,7 @@ impl<O: DirectoryOwner> Directory<O> {
         space.map_or(true, |space| space.free >= self.space.reserve_of(space.total) + bytes)
     }
 
-    /// Whether clients' writes were refused at the last check.
+    /// Whether clients' writes were rejected at the last check.
     pub fn is_full(&self) -> bool {
         self.space.last_level() < SpaceLevel::Sufficient
     }
@@ -173,15 +173,14 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.free_bytes()
     }
 
-    /// Schedules writing the checkpoint files, because somebody waits until a new log start would
-    /// survive a crash.
+    /// Schedules writing the checkpoint files, because a caller waits until a new log start would survive a crash.
     pub fn queue_checkpoint(self: &Arc<Self>, owner: &O) {
         if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
             owner.checkpoint_later(Arc::clone(self));
         }
     }
 
-    /// Raises the generation. If the disk is full, it stays as it is until the next checkpoint.
+    /// Raises the generation. If the disk is full, the generation is unchanged until the next checkpoint.
     pub fn advance_generation(self: &Arc<Self>, owner: &O) {
         if !self.is_offline()
             && let Err(error) = self.generation.advance(&self.files)
@@ -216,7 +215,8 @@ impl<O: DirectoryOwner> Directory<O> {
         self.check_space_for(0);
     }
 
-    /// Deleted replicas are removed, on this thread, rather than that a write is refused.
+    /// Checks the disk space for a write of `bytes`. To avoid rejecting the write, this thread first removes deleted
+    /// replicas and redundant quarantined files if space is short.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
         let permit = || self.owner.upgrade()?.deletion_permit();
         let make_space = || {
@@ -233,7 +233,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.exhausted(&self.path);
     }
 
-    /// The error for a client whose write was refused.
+    /// The error for a client whose write was rejected.
     pub fn disk_full_error(&self) -> AppendError {
         AppendError::DiskFull {
             directory: self.path.display().to_string(),

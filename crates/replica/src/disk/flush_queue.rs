@@ -4,16 +4,16 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The minimum time between two group commits while no ack waits for them. Consumers wait for the
-/// high watermark, so a single record is flushed at once. Without this interval a stream of single
-/// records would be flushed every few records.
+/// The minimum time between two group commits while no ack waits for them. Consumers wait for the high watermark, so a
+/// single record is flushed immediately. Without this interval a stream of single records would be flushed every few
+/// records.
 const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FlushUrgency {
-    /// At once: an ack may wait for it.
+    /// Flush immediately, because an ack may be waiting.
     Urgent,
-    /// At once, but at least 2 ms after the last group commit began.
+    /// Flush as soon as 2 ms have passed since the last group commit began.
     Delayed,
 }
 
@@ -45,7 +45,7 @@ impl<T> Default for FlushQueue<T> {
 }
 
 impl<T> FlushQueue<T> {
-    /// Call [`wake`](FlushQueue::wake) afterwards.
+    /// Queues a partition for flushing. Call [`wake`](FlushQueue::wake) afterwards.
     pub fn push(&self, dirty: T) {
         let mut state = self.state.lock();
         if !state.stop {
@@ -53,7 +53,7 @@ impl<T> FlushQueue<T> {
         }
     }
 
-    /// Has the thread flush what is queued.
+    /// Wakes the flush thread for the queued partitions.
     pub fn wake(&self, urgency: FlushUrgency) {
         if self.urgent.load(Ordering::Acquire) {
             return;
@@ -65,10 +65,11 @@ impl<T> FlushQueue<T> {
         if urgency == FlushUrgency::Urgent {
             self.urgent.store(true, Ordering::Release);
         }
-        // A pausing thread wakes by itself for flushes that are not urgent.
+        // A pausing thread wakes on its timeout for flushes that are not urgent.
         let wake = state.sleeping || (state.pausing && urgency == FlushUrgency::Urgent);
         if wake {
-            (state.sleeping, state.pausing) = (false, false);
+            state.sleeping = false;
+            state.pausing = false;
         }
         drop(state);
         if wake {

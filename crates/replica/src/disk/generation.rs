@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
-/// The step at a registration. A restored copy thereby overtakes the generations that the original
-/// reached without the controllers' knowledge, and the original is stale if it returns later.
+/// How much the generation rises when the broker registers. A restored copy thereby overtakes the generations that the
+/// original reached without the controllers' knowledge, and the original is stale if it returns later.
 const REGISTRATION_STEP: u64 = 1_000_000;
 
 pub(crate) struct Generation {

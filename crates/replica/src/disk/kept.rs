@@ -11,9 +11,9 @@ use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
-    /// Locked while a topic is given up, so that no thread finds the disk full meanwhile.
+    /// Locked while a topic's files are discarded, so that no other thread finds the disk full meanwhile.
     replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
-    /// Replicas that were given up for their room, which the controller has to learn.
+    /// Replicas that were discarded to free disk space, and have yet to be reported to the controller.
     given_up: Mutex<Vec<TopicIdPartition>>,
 }
 
@@ -34,7 +34,7 @@ impl KeptReplicas {
         self.replicas.lock().is_empty()
     }
 
-    /// Removes a replica from the list. The caller has to rename its folder.
+    /// Removes a replica from the list. The caller has to rename its directory.
     pub fn take(&self, at: TopicIdPartition) -> Option<KeptPartition> {
         self.replicas.lock().remove(&at)
     }
@@ -49,8 +49,8 @@ impl KeptReplicas {
         std::mem::take(&mut self.given_up.lock())
     }
 
-    /// Frees some of the room that deleted replicas take: first that of retired ones, then that of the
-    /// topic that was deleted first. Returns false if there is nothing left to remove.
+    /// Frees some of the disk space of deleted replicas: first of retired replicas, then of the topic that was deleted
+    /// first. Returns false if there is nothing left to remove.
     pub fn make_space(
         &self,
         files: &LogDirectory,
@@ -85,10 +85,10 @@ fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: Topi
     replicas.range(of(i32::MIN)..=of(i32::MAX)).map(|(at, _)| *at).collect()
 }
 
-/// Has the files of replicas removed that were taken from the list.
+/// Schedules the removal of the files of replicas that are no longer in `KeptReplicas`.
 pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
     let paths = files.give_up_partitions(replicas).unwrap_or_else(|error| {
-        // A full disk may have no room even for a name.
+        // Even a rename can fail on a full disk.
         tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
         replicas.iter().map(|kept| files.kept_path(kept)).collect()
     });

@@ -1,4 +1,4 @@
-//! The records that a log directory keeps after its replicas have given them up.
+//! The quarantine of a log directory: corrupt replicas, and records that were truncated or skipped.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ pub(crate) struct Entry {
     pub bytes: u64,
     /// The last offset and the leader epoch of a corrupt replica, once they have been read.
     pub last_batch: Option<(Offset, LeaderEpoch)>,
-    /// Whether a verified copy of all its records exists, so that it may give way on a full disk.
+    /// Whether a verified copy of all the entry's records exists, so that the entry may be deleted on a full disk.
     pub is_redundant: bool,
 }
 
@@ -23,7 +23,7 @@ pub(crate) struct Entry {
 pub(crate) struct Quarantine(Mutex<Vec<Entry>>);
 
 impl Quarantine {
-    /// Lists what earlier processes have left.
+    /// Loads the quarantine entries that earlier processes have left on disk.
     pub fn load(&self, files: &LogDirectory) -> Result<(), DirectoryError> {
         files.quarantined()?.into_iter().for_each(|quarantined| self.insert(files, quarantined));
         Ok(())
@@ -44,7 +44,7 @@ impl Quarantine {
         }
         let path = files.quarantine_path(&quarantined);
         if let Err(error) = create(&path, &quarantined) {
-            // The other kinds are copies, whose originals still exist.
+            // Entries of any kind but `Corrupt` are copies whose originals still exist, so they are safe to remove.
             if kind != QuarantineKind::Corrupt
                 && let Err(error) = fs.remove_directory(&path)
             {
@@ -73,7 +73,7 @@ impl Quarantine {
         }
     }
 
-    /// Has an entry's files removed. Returns false if there is no such entry.
+    /// Schedules the removal of the first matching entry's files. Returns false if there is no such entry.
     pub fn release(&self, files: &LogDirectory, retired: &RetiredReplicas, is_it: impl Fn(&Entry) -> bool) -> bool {
         let mut entries = self.0.lock();
         let Some(index) = entries.iter().position(is_it) else { return false };

@@ -15,7 +15,7 @@ const FILES_AT_ONCE: usize = 32;
 pub(crate) struct RetiredReplicas {
     /// The directories, with the time of their removal.
     waiting: Mutex<BTreeSet<(MonotonicTime, PathBuf)>>,
-    /// Held while files are removed, because a thread that needs their room removes them, too.
+    /// Held while files are removed, because a thread that needs their disk space removes them, too.
     removing: Mutex<()>,
 }
 
@@ -29,7 +29,7 @@ impl RetiredReplicas {
         self.waiting.lock().first().map(|(due, _)| *due)
     }
 
-    /// Removes some files of the next replica. Returns false if none is due. Without `now`, all are.
+    /// Removes some files of the next replica. Returns false if none is due. Without `now`, every replica is due.
     pub fn remove_some(&self, files: &LogDirectory, now: Option<MonotonicTime>) -> bool {
         let _removing = self.removing.lock();
         let is_due = |due: MonotonicTime| now.is_none_or(|now| due <= now);

@@ -8,20 +8,20 @@ const RESERVE_PART: u64 = 20;
 /// The most bytes to write before the next check, even on an empty disk: other programs may fill
 /// it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
-/// Room is made when less than the volume's size divided by this is left beside the reserve, or on a
-/// large volume less than what is written between two checks.
+/// Disk space is reclaimed when the free space above the reserve falls below the volume's size divided by this. On a
+/// large volume, that quotient is capped at `CHECK_EVERY_BYTES`.
 const MARGIN_PART: u64 = 100;
 
-/// Stands for "not checked yet". No volume is this large.
+/// The value of `free_bytes` before the first check. No volume is this large.
 const UNKNOWN: u64 = u64::MAX;
 
 /// How much space a log directory's volume has for records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(crate) enum SpaceLevel {
-    /// Almost none: no records are written.
+    /// Almost no space is left: no records are written.
     Exhausted = 0,
-    /// Only the reserve is left. Clients' writes are refused; the broker's own continue.
+    /// Only the reserve is left. Clients' writes are rejected; the broker's own continue.
     Reserve = 1,
     /// Enough for all writes.
     Sufficient = 2,
@@ -38,7 +38,7 @@ pub(crate) struct DiskSpace {
     /// Bytes that may be written before the next check.
     until_check: AtomicI64,
     level: AtomicU8,
-    /// As of the last check; [`UNKNOWN`] before the first.
+    /// Free bytes at the last check; [`UNKNOWN`] before the first.
     free_bytes: AtomicU64,
 }
 
@@ -107,8 +107,8 @@ impl DiskSpace {
                 break (space, reserve);
             }
         };
-        // Slightly more than the reserve has to be free before clients may write again. Otherwise
-        // writes would be accepted and refused in turns.
+        // Slightly more than the reserve has to be free before clients may write again. Otherwise writes would be
+        // accepted and rejected in turns.
         let needed = if self.last_level() == SpaceLevel::Sufficient { reserve } else { reserve + reserve / 10 };
         let level = match space.free {
             free if reserve > 0 && free < reserve / 2 => SpaceLevel::Exhausted,
@@ -130,7 +130,8 @@ impl DiskSpace {
 
     fn set_level(&self, level: SpaceLevel, directory: &Path) {
         let before = self.level.swap(level as u8, Ordering::Relaxed);
-        let (free_bytes, directory) = (self.free_bytes.load(Ordering::Relaxed), directory.display());
+        let free_bytes = self.free_bytes.load(Ordering::Relaxed);
+        let directory = directory.display();
         match (before == SpaceLevel::Sufficient as u8, level) {
             (true, SpaceLevel::Sufficient) | (false, SpaceLevel::Reserve | SpaceLevel::Exhausted) => {}
             (true, _) => tracing::error!(

@@ -5,7 +5,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The longest time under load. Each segment then gets few and large writes.
+/// The longest wait between journal rotations under load. Each segment then gets few and large writes.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
 /// The wait after the last flush. It is short, so that tools that read segments soon see new records.
 const QUIET_WAIT: Duration = Duration::from_millis(200);
@@ -37,14 +37,15 @@ impl ScheduleState {
     fn take_due(&mut self, now: MonotonicTime) -> bool {
         let is_due = self.due_at().is_some_and(|due| due <= now);
         if is_due {
-            (self.used, self.is_crowded) = (None, false);
+            self.used = None;
+            self.is_crowded = false;
         }
         is_due
     }
 }
 
 impl TurnSchedule {
-    /// Notes that the journal has got entries, or has refused some.
+    /// Records that the journal has accepted entries, or has rejected some for lack of space.
     pub fn used(&self, now: MonotonicTime, is_crowded: bool) {
         let mut state = self.state.lock();
         let is_sooner = state.used.is_none() || (is_crowded && !state.is_crowded);
@@ -65,12 +66,12 @@ impl TurnSchedule {
         self.changed.notify_one();
     }
 
-    /// Whether a turn is due. The caller has to make it.
+    /// Whether a journal rotation is due. If so, the schedule is reset and the caller must perform the rotation.
     pub fn take_due(&self, now: MonotonicTime) -> bool {
         self.state.lock().take_due(now)
     }
 
-    /// Waits until a turn is due. Returns false once the schedule is stopped.
+    /// Waits until a journal rotation is due. Returns false once the schedule is stopped.
     pub fn next(&self, now: impl Fn() -> MonotonicTime) -> bool {
         let mut state = self.state.lock();
         while !state.stop && !state.take_due(now()) {
@@ -82,8 +83,8 @@ impl TurnSchedule {
         !state.stop
     }
 
-    /// Leaves the disk to the flushes for a moment, unless the journal is running out of room. Returns
-    /// false once the schedule is stopped.
+    /// Leaves the disk to the flushes for a moment, unless the journal is running out of space. Returns false once the
+    /// schedule is stopped.
     pub fn pause(&self, pause: Duration) -> bool {
         let mut state = self.state.lock();
         if !state.stop && !state.is_crowded {

@@ -8,12 +8,12 @@ use crate::disk::writes::{DiskWrites, PendingWrite};
 
 /// The longest time that a disk has to work normally after a stall before it is trusted again.
 const MAX_PROBATION: Duration = Duration::from_secs(30);
-/// A disk counts as hung after this many times the patience. Failing a directory cannot be undone
-/// without a restart, so it takes longer than fencing.
+/// A disk counts as hung after this many times the stall timeout. Failing a directory cannot be undone without a
+/// restart, so it takes longer than fencing.
 const HUNG_FACTOR: u32 = 5;
 
-/// Detects a log directory's disk that has stopped answering. It is told when a write begins and
-/// ends, and when a group commit begins, makes progress and ends.
+/// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when
+/// a group commit begins, makes progress and ends.
 ///
 /// A disk without any progress for `max_wait` counts as stalled, because acks wait for it on a
 /// leader and on every in-sync follower. It counts as stalled until it has worked normally for as
@@ -44,7 +44,7 @@ struct WatchState {
     was_stalled: bool,
     /// Whether an operation had been waiting for `max_wait` at the last check.
     is_unresponsive: bool,
-    /// Since when a checkpoint is being written, if it is watched.
+    /// When the checkpoint write in progress began, if there is one.
     checkpoint_since: Option<MonotonicTime>,
     /// The longest flush that acks could wait for, since it was last taken.
     longest_flush: Option<Duration>,
@@ -109,7 +109,8 @@ impl DiskWatch {
         self.state.lock().checkpoint_since = since;
     }
 
-    /// Whether the disk did not respond at the last check. A disk on probation does.
+    /// Whether the disk did not respond at the last check. False for a disk that responds again but is still on
+    /// probation.
     pub fn is_unresponsive(&self) -> bool {
         self.state.lock().is_unresponsive
     }

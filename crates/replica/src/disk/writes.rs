@@ -2,8 +2,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use raftsman_types::MonotonicTime;
 
-/// More than the number of threads that write to one directory at the same time. A write without a
-/// free slot is not watched.
+/// The number of slots, which exceeds the number of threads that write to one directory at the same time. A write
+/// without a free slot is not watched.
 const SLOTS: usize = 64;
 const FREE: u64 = 0;
 

@@ -32,8 +32,8 @@ impl ReplicaManager {
         self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
     }
 
-    /// Whether the disk of an online log directory has stopped answering. This broker's replicas
-    /// then delay every acknowledgement that depends on them, so other replicas should take over.
+    /// Whether the disk of an online log directory has stopped responding. This broker's replicas then delay every
+    /// acknowledgement that depends on them, so other replicas should take over.
     pub fn has_stalled_disk(&self) -> bool {
         let now = self.inner.core.now();
         let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline());
@@ -78,7 +78,8 @@ impl ReplicaManager {
             if hung.is_compared.swap(true, Ordering::AcqRel) {
                 continue;
             }
-            let (core, directories) = (Arc::clone(&self.inner.core), [hung, other].map(Arc::clone));
+            let core = Arc::clone(&self.inner.core);
+            let directories = [hung, other].map(Arc::clone);
             let thread = std::thread::Builder::new().name("disk-probe".to_owned());
             if let Err(error) = thread.spawn(move || fail_if_other_works(&core, &directories)) {
                 tracing::warn!(directory = %hung.path.display(), "cannot check the other disks while this one hangs: {error}");
@@ -88,9 +89,11 @@ impl ReplicaManager {
     }
 }
 
-/// An idle directory may be on the same disk, so the other directory has to prove itself with a flush.
+/// Fails the `hung` directory if `other` completes a flush in time. The flush is needed because an idle directory may
+/// look healthy although it is on the same disk.
 fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
-    let (began, generation) = (core.now(), other.generation.stored());
+    let began = core.now();
+    let generation = other.generation.stored();
     other.advance_generation(core);
     let works = other.generation.stored() > generation && core.now().since(began) < core.config.disk_stall_timeout;
     if works && hung.is_hung(core.now()) {

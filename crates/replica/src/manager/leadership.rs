@@ -11,21 +11,21 @@ use crate::partition::Partition;
 use crate::partition::core::Core;
 
 impl ReplicaManager {
-    /// Records the controller's answer to a heartbeat that was sent at `sent`. This broker is
-    /// certain of its leaderships for one session from then on. Returns whether the answer counts
-    /// as contact. It does not if the broker was fenced and its metadata does not show that yet.
+    /// Records the controller's response to a heartbeat that was sent at `sent`. This broker is certain of its
+    /// leaderships for one session from then on. Returns whether the response counts as contact. It does not if the
+    /// broker was fenced and its metadata does not show that yet.
     pub fn controller_heard(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
         let core = &self.inner.core;
         core.controller_heard(core.now() - sent.elapsed(), response)
     }
 
-    /// Whether a controller answered within a session.
+    /// Whether a controller responded within the session timeout.
     pub fn is_in_contact(&self) -> bool {
         let core = self.core();
         core.contact.is_live(core.now())
     }
 
-    /// Waits until a controller answers (`true`), or none has for a session (`false`).
+    /// Waits until a controller responds (`true`), or none has for a session (`false`).
     pub async fn wait_for_contact(&self, in_contact: bool) {
         self.core().contact.wait_until(|| self.is_in_contact() == in_contact).await;
     }
@@ -36,17 +36,17 @@ impl ReplicaManager {
         self.inner.core.contact.depose();
     }
 
-    /// Whether the metadata names this broker as the partition's leader, but it must not answer for
-    /// it. It was already replaced, or has lost contact with the controllers and with followers
-    /// that could have replaced it.
+    /// Whether the metadata names this broker as the partition's leader, but the broker must not serve the partition.
+    /// The leader was already replaced, or has lost contact with the controllers and with followers that could have
+    /// replaced it.
     pub fn has_lost_leadership(&self, at: TopicIdPartition) -> bool {
         let core = self.core();
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
     }
 
-    /// After a pause of this process: a future that completes once it is known whether this
-    /// broker's leaders were replaced meanwhile, or after a short time. `None` if there is nothing
-    /// to wait for. Requests answered earlier might report lost leaders although none was lost.
+    /// After a pause of this process: a future that completes once it is known whether this broker's leaders were
+    /// replaced meanwhile, or after a short time. `None` if there is nothing to wait for. Requests handled earlier
+    /// might report lost leaders although none was lost.
     pub fn listening(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
         self.is_listening().then(|| {
             let core = Arc::clone(self.core());
@@ -67,8 +67,7 @@ impl ReplicaManager {
         core.contact.is_listening(core.now())
     }
 
-    /// Handles a follower's answer to a probe. If all leaders here are then confirmed, the wait
-    /// after a pause ends.
+    /// Handles a follower's response to a probe. If all leaders here are then confirmed, the wait after a pause ends.
     pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
@@ -79,9 +78,8 @@ impl ReplicaManager {
         core.contact.on_probe_response();
     }
 
-    /// While no controller answers, a leader may have been replaced within the last session. Wait
-    /// for this proof before a read that must not return outdated state. `None` if there is nothing
-    /// to wait for.
+    /// While no controller responds, a leader may have been replaced within the last session. Wait for this proof
+    /// before a read that must not return outdated state. `None` if there is nothing to wait for.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
         let core = self.core();
         if core.contact.is_live(core.now()) {
@@ -103,8 +101,8 @@ pub struct ProofOfLeadership {
 }
 
 impl ProofOfLeadership {
-    /// Whether the followers have confirmed the leader, or no longer can. In the second case the
-    /// leader refuses the request.
+    /// Whether the followers have confirmed the leader, or no longer can. In the second case the leader rejects the
+    /// request.
     pub fn is_over(&self) -> bool {
         !self.partition.awaits_proof(self.since)
     }

@@ -13,10 +13,11 @@ impl ReplicaManager {
         &self.inner.core.metrics
     }
 
-    /// `None` if this broker has no bucket.
+    /// The object storage metrics. `None` if this broker has no object storage.
     pub fn measure_bucket(&self) -> Option<BucketMeasures<'_>> {
         let remote = self.inner.core.remote.as_ref()?;
-        let (copying, reading) = (&remote.copying.traffic, &remote.reading.traffic);
+        let copying = &remote.copying.traffic;
+        let reading = &remote.reading.traffic;
         Some(BucketMeasures { copying, reading, cache_bytes: remote.cache.bytes() })
     }
 
@@ -39,8 +40,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Measures all online replicas, except those whose disk does not answer. Takes the lock of
-    /// each replica in turn, so do not call it on a thread that serves clients.
+    /// Measures all online replicas, except those whose disk does not respond. Takes the lock of each replica in turn,
+    /// so do not call it on a thread that serves clients.
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
         let responds = |partition: &Arc<Partition>| !partition.directory().is_write_stuck();
         self.inner.replicas().iter().filter(|partition| responds(partition)).filter_map(|p| p.measure()).collect()
@@ -48,7 +49,8 @@ impl ReplicaManager {
 
     /// What the metadata says about this broker's partitions.
     pub fn measure_assigned(&self) -> AssignedPartitions {
-        let (image, me) = (self.inner.core.image(), self.inner.core.me());
+        let image = self.inner.core.image();
+        let me = self.inner.core.me();
         let mut assigned = AssignedPartitions::default();
         for topic in image.topics.values() {
             for (index, partition) in topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me)) {
@@ -56,7 +58,8 @@ impl ReplicaManager {
                 if partition.leader != Some(me) {
                     continue;
                 }
-                let (in_sync, min) = (partition.isr.len(), image.min_insync_replicas(topic, partition));
+                let in_sync = partition.isr.len();
+                let min = image.min_insync_replicas(topic, partition);
                 assigned.reassigning += usize::from(is_moving(partition));
                 assigned.led.push(LedPartition {
                     topic: topic.name.clone(),

@@ -11,7 +11,7 @@ impl ReplicaManager {
     /// Changes a mirror topic's log if its epochs and its end are still those of `based_on`. May block on the disk.
     ///
     /// # Errors
-    /// `NotLeaderOrFollower` if they are not, or if the mirror state does not allow the change. After
+    /// `NotLeaderOrFollower` if the epochs or the end differ, or if the mirror state does not allow the change. After
     /// any error, some of the batches or markers may have been appended.
     pub fn change_mirror(
         &self,

@@ -55,15 +55,15 @@ pub(crate) struct Replicas {
     /// Log directories that could not be opened.
     pub unusable: Vec<PathBuf>,
     pub partitions: RwLock<HashMap<TopicIdPartition, Arc<Partition>>>,
-    /// Replicas whose logs are damaged below the flushed offset. They are copied again from their
-    /// leaders, if the metadata allows it.
+    /// Replicas whose logs are corrupt below the flushed offset. They are copied again from their leaders, if the
+    /// metadata allows it.
     pub corrupt: Mutex<BTreeMap<TopicIdPartition, CorruptReplica>>,
     pub absent: AbsentReplicas,
     /// Replicas that move between the log directories.
     pub moves: Arc<Moves>,
     /// Replicas that could not be created because the disk was full or too many files were open.
     pub pending_replicas: Mutex<BTreeSet<TopicIdPartition>>,
-    /// By leader and index.
+    /// The replication streams to leaders, keyed by leader and fetcher index.
     pub streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
     pub memory: LogMemory,
     pub record_times: RecordTimes,
@@ -75,7 +75,8 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
-    /// Whether outdated metadata has retained replicas that are not set aside yet. Changed under `publishing`.
+    /// Whether some replicas were retained because the metadata is outdated, and are not renamed as strays yet. Changed
+    /// under the `publishing` lock.
     pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,
@@ -84,7 +85,7 @@ pub(crate) struct Replicas {
 /// What runs the background work: threads and tasks, or a simulation that takes each step by hand
 /// and needs none of these methods.
 pub(crate) trait Drivers: Send + Sync {
-    /// Starts the threads, and the tasks for ISR changes and for the bucket.
+    /// Starts the threads, and the tasks for ISR changes and for object storage.
     fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
         Ok(())
     }
@@ -127,8 +128,7 @@ pub(crate) struct PublishState {
 }
 
 impl ReplicaManager {
-    /// Replicas that are damaged below the flushed offset. This broker must not claim them when it
-    /// registers.
+    /// Replicas that are corrupt below the flushed offset. This broker must not claim them when it registers.
     pub fn corrupt(&self) -> Vec<TopicIdPartition> {
         self.inner.corrupt.lock().keys().copied().collect()
     }
@@ -157,13 +157,13 @@ impl ReplicaManager {
         self.inner.unusable.len() + self.inner.directories.iter().filter(|d| d.is_offline()).count()
     }
 
-    /// The log directories whose disks were full up to the reserve at the last check. Clients'
-    /// writes are refused there.
+    /// The log directories whose disks were full up to the reserve at the last check. Clients' writes are rejected
+    /// there.
     pub fn full_directories(&self) -> Vec<PathBuf> {
         self.inner.directories.iter().filter(|d| d.is_full()).map(|d| d.path.clone()).collect()
     }
 
-    /// The time for record timestamps: this node's, or the majority's if the two are far apart.
+    /// The time for record timestamps: this node's time, or that of the majority of nodes if the two are far apart.
     pub fn wall_time(&self) -> WallTime {
         self.inner.core.wall_time()
     }
@@ -175,7 +175,7 @@ impl ReplicaManager {
     }
 
     /// Appends records on this thread and returns once the log has them. For acks=all, wait for
-    /// [`committed`](ReplicaManager::committed) afterwards. It checks no schemas, so Produce uses an
+    /// [`committed`](ReplicaManager::committed) afterwards. This method checks no schemas, so Produce uses an
     /// [`appender`](ReplicaManager::appender) instead.
     ///
     /// # Errors
@@ -281,8 +281,8 @@ impl ReplicaManager {
         self.replica(at)?.fetch(read)
     }
 
-    /// Like [`fetch`](ReplicaManager::fetch), but does not block the calling thread: records in
-    /// memory are read at once, others on a blocking thread of the runtime.
+    /// Like [`fetch`](ReplicaManager::fetch), but does not block the calling thread: records in memory are read
+    /// immediately, others on a blocking thread of the runtime.
     ///
     /// # Errors
     /// [`FetchError`].

@@ -1,4 +1,4 @@
-//! Starts and cancels moves.
+//! Starts and cancels moves of replicas between log directories.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -75,8 +75,10 @@ impl ReplicaManager {
             topic.partition(replica.partition).map(|_| at)
         });
         let present = at.and_then(|at| self.inner.partitions.read().get(&at).cloned());
-        if present.as_ref().is_some_and(|present| Arc::ptr_eq(present.directory(), to)) {
-            present.iter().for_each(|present| self.inner.end_move(present.at));
+        if let Some(present) = &present
+            && Arc::ptr_eq(present.directory(), to)
+        {
+            self.inner.end_move(present.at);
             return Ok(());
         }
         if to.is_cordoned() {

@@ -10,12 +10,12 @@ use tokio::time::{Instant, timeout_at};
 use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
 
-/// The longest wait for the bucket, whatever a setting says.
+/// The longest wait for object storage, whatever a setting says.
 const MAX_BUCKET_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl ReplicaManager {
-    /// Completes when all records that producers were told are written have been committed, when
-    /// that will not happen, or at the deadline.
+    /// Completes when all records that were acknowledged to producers have been committed, when that will not happen,
+    /// or at the deadline.
     pub fn acked_committed(&self, at: TopicIdPartition, deadline: Instant) -> impl Future<Output = ()> + Send + use<> {
         let waiting = self.partition(at).and_then(|partition| partition.wait_for_acked());
         async move {
@@ -26,8 +26,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Like [`list_offset`](ReplicaManager::list_offset), but also searches the bucket, and does not
-    /// block the calling thread: lookups that read batches run on a blocking thread of the runtime.
+    /// Like [`list_offset`](ReplicaManager::list_offset), but also searches object storage, and does not block the
+    /// calling thread: lookups that read batches run on a blocking thread of the runtime.
     ///
     /// # Errors
     /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet
@@ -42,17 +42,18 @@ impl ReplicaManager {
         self.listed_until(self.bucket_deadline(None), at, timestamp, reader.into(), current_leader_epoch).await
     }
 
-    /// Until when a request that begins now waits for the bucket, if its client has this timeout.
+    /// The deadline for the object storage lookups of a request that begins now. The client's `timeout` takes
+    /// precedence over the configured one.
     pub fn bucket_deadline(&self, timeout: Option<Duration>) -> Instant {
         let core = &self.inner.core;
         let configured = || core.remote.as_ref().map(|remote| remote.lookup_timeout(&core.image(), core.me()));
         Instant::now() + timeout.or_else(configured).unwrap_or_default().min(MAX_BUCKET_TIMEOUT)
     }
 
-    /// Like [`listed`](ReplicaManager::listed), with a deadline for the bucket.
+    /// Like [`listed`](ReplicaManager::listed), with a deadline for object storage.
     ///
     /// # Errors
-    /// As there.
+    /// The same as for `listed`.
     pub async fn listed_until(
         &self,
         deadline: Instant,
@@ -75,15 +76,16 @@ impl ReplicaManager {
             let list = tokio::task::spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
             // There is no result if the broker is stopping.
             let listed = list.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))?;
-            // Otherwise records may have left the disk between the two searches (KAFKA-16073).
+            // Retry if the local log start offset has moved, because both searches may have missed the deleted records
+            // (KAFKA-16073).
             if partition.local_start() == local_start {
                 return Ok(listed);
             }
         }
     }
 
-    /// Answers ListOffsets for one timestamp, including Kafka's special ones: -1 latest, -2
-    /// earliest, -3 the largest timestamp. Searches only the local log. May block on the disk; async code uses
+    /// Handles ListOffsets for one timestamp, including Kafka's special ones: -1 latest, -2 earliest, -3 the largest
+    /// timestamp. Searches only the local log. May block on the disk; async code uses
     /// [`listed`](ReplicaManager::listed).
     ///
     /// # Errors
@@ -100,9 +102,8 @@ impl ReplicaManager {
         partition.list_offset(timestamp, reader.into(), current_leader_epoch)
     }
 
-    /// Answers ListOffsets as before Kafka 0.10.1: the start offsets of segments that were last
-    /// written at `timestamp` or earlier, and the log end. The latest come first, at most
-    /// `offsets_max`. May wait for the disk.
+    /// Handles ListOffsets as before Kafka 0.10.1: the start offsets of segments that were last written at `timestamp`
+    /// or earlier, and the log end. The latest come first, at most `offsets_max`. May wait for the disk.
     ///
     /// # Errors
     /// [`FetchError`].
@@ -130,8 +131,8 @@ impl ReplicaManager {
         partition.offset_for_leader_epoch(current_leader_epoch, epoch)
     }
 
-    /// Like [`offset_for_leader_epoch`](ReplicaManager::offset_for_leader_epoch), also for epochs
-    /// that only the bucket has.
+    /// Like [`offset_for_leader_epoch`](ReplicaManager::offset_for_leader_epoch), also for epochs that only object
+    /// storage has.
     ///
     /// # Errors
     /// [`FetchError`].

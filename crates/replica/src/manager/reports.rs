@@ -51,8 +51,8 @@ impl ReplicaManager {
         self.inner.leaderless.lock().resend_all();
     }
 
-    /// Updates the report of a partition whose replica has taken its role in the image. A sole
-    /// replica is never compared.
+    /// Updates a leaderless partition's log report, after its replica has applied the image. A partition with a single
+    /// replica needs no report, because the controller has no logs to compare.
     pub(crate) fn update_log_report(&self, at: TopicIdPartition, image: &MetadataImage) {
         let is_compared = image.partition(at).filter(|state| {
             state.leader.is_none() && state.replicas.len() > 1 && state.has_replica(self.inner.core.me())

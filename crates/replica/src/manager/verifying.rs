@@ -67,14 +67,16 @@ pub struct DirectoryScrub {
     pub path: PathBuf,
     /// The time since the last pass was completed, if one was.
     pub age: Option<Duration>,
-    /// Whether none was completed for two intervals.
+    /// Whether no scrub pass was completed for two intervals.
     pub is_overdue: bool,
 }
 
 impl ReplicaManager {
     pub fn scrub_status(&self) -> ScrubStatus {
-        let (scrubber, now) = (&self.inner.core.scrubber, self.inner.core.wall_time());
-        let (interval, progress) = (scrubber.settings().interval, scrubber.progress.lock().clone());
+        let scrubber = &self.inner.core.scrubber;
+        let now = self.inner.core.wall_time();
+        let interval = scrubber.settings().interval;
+        let progress = scrubber.progress.lock().clone();
         let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline()).map(|directory| {
             let progress = progress.get(&directory.id);
             DirectoryScrub {
@@ -85,7 +87,8 @@ impl ReplicaManager {
                     .is_some_and(|(progress, interval)| progress.is_overdue(now, interval)),
             }
         });
-        let (read_bytes, rebuilt_files) = (scrubber.read_bytes.get(), scrubber.rebuilt_files.get());
+        let read_bytes = scrubber.read_bytes.get();
+        let rebuilt_files = scrubber.rebuilt_files.get();
         ScrubStatus { interval, directories: directories.collect(), read_bytes, rebuilt_files }
     }
 
@@ -105,11 +108,13 @@ impl ReplicaManager {
         status
     }
 
-    /// Takes the first of the steps, as many as time allows. Blocks for at least one segment, unless
-    /// `describe_only` is set, which reads nothing.
+    /// Runs the steps in order, as many as time allows. Blocks for at least one segment, unless `describe_only` is set,
+    /// which reads nothing.
     pub fn verify(&self, steps: &[VerifyStep], bytes_per_second: u64, describe_only: bool) -> Vec<Verified> {
-        let (scrubber, findings) = (&self.inner.core.scrubber, self.repair_status().findings);
-        let (deadline, mut pacer) = (Instant::now() + CALL_DURATION, Pacer::new(0));
+        let scrubber = &self.inner.core.scrubber;
+        let findings = self.repair_status().findings;
+        let deadline = Instant::now() + CALL_DURATION;
+        let mut pacer = Pacer::new(0);
         let mut pace = |bytes| {
             !pacer.count(bytes) || pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause))
         };
@@ -200,13 +205,14 @@ impl Verified {
                     return Ok(());
                 }
             }
-            // Nothing counts of a segment that turns out to be corrupt.
-            let (mut next, mut expected) = (self.clone(), self.next_offset.max(self.extent.log_start_offset));
+            // Work on a copy of the result, which is discarded if the segment turns out to be corrupt.
+            let mut next = self.clone();
+            let mut expected = self.next_offset.max(self.extent.log_start_offset);
             let segment = replica.scrub_segment(self.next_offset, &mut |header| {
                 next.add(header, &mut expected, step);
                 if pace(header.size_in_bytes() as u64) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             })?;
-            // The segment can still repair its copy in tiered storage.
+            // Verify the segment's copy in tiered storage now, while the local segment is available to repair it.
             let mut tiered_offset = self.next_offset;
             while self.extent.is_tiered && tiered_offset < segment.offsets.end.min(step.compared.end) {
                 tiered_offset = verify_piece(replica, tiered_offset, &mut next.read_bytes, pace)?;
@@ -238,7 +244,8 @@ impl Verified {
         }
         let is_thinned = i64::from(header.record_count) != header.next_offset() - header.base_offset;
         if is_thinned || header.has_delete_horizon() {
-            (self.rewritten_offset, self.extent.is_compacted) = (header.next_offset(), true);
+            self.rewritten_offset = header.next_offset();
+            self.extent.is_compacted = true;
         } else if header.base_offset > *expected {
             self.rewritten_offset = header.base_offset;
         }

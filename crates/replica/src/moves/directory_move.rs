@@ -12,7 +12,7 @@ use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
 const MAX_STEP_BYTES: usize = 1 << 20;
-/// A copy is flushed each time it has grown by this much, so that its end is flushed quickly.
+/// A copy is flushed each time it has grown by this much, so that the final flush is short.
 const FLUSH_BYTES: usize = 32 << 20;
 /// The pause while the quota is used up.
 const THROTTLED: Duration = Duration::from_millis(100);
@@ -23,8 +23,8 @@ const RETRY: Duration = Duration::from_millis(50);
 /// The pause while too many files are open.
 const OUT_OF_FILES: Duration = Duration::from_secs(1);
 
-/// A replica that moves to another log directory. It can be stopped between any two steps, by a
-/// crash, too: the replica is in its old directory or in the new one, with all its records.
+/// A replica that moves to another log directory. The move can stop or crash between any two steps: the replica is in
+/// its old directory or in the new one, with all its records.
 pub(crate) struct DirectoryMove {
     replica: Arc<Partition>,
     copy: Arc<Partition>,
@@ -167,8 +167,8 @@ impl DirectoryMove {
         }
         let (at, target) = (self.copy.at, self.copy.directory().id);
         if moves.announced(at) != Some(target) {
-            // If the old directory is lost from now on, the next start must notice that the copy is
-            // not the whole replica. The copy's flushed offset will show that a replica existed.
+            // If the old directory is lost from now on, the next startup must notice that the copy is not the whole
+            // replica. The copy's flushed offset will show that a replica existed.
             self.flush()?;
             self.copy.directory().queue_checkpoint(core);
             moves.announce(&self.copy);

@@ -1,9 +1,9 @@
 //! Replicas that move to another log directory of this broker (KIP-113).
 //!
-//! A copy is made in the other directory while the replica keeps working in its own. When the copy
-//! is complete and the controller knows where the replica will be, the copy takes over, and the old
-//! files are deleted. Reading order: `directory_move` (the steps), `manager::moving` (how moves
-//! begin and end), `startup::leftover_copies` (what a start finds after a crash).
+//! A copy is made in the other directory while the replica keeps working in its own. When the copy is complete and the
+//! controller knows where the replica will be, the copy takes over, and the old files are deleted. Reading order:
+//! `directory_move` (the steps), `manager::moving` (how moves begin and end), `startup::leftover_copies` (what startup
+//! finds after a crash).
 
 pub(crate) mod directory_move;
 
@@ -32,7 +32,7 @@ pub(crate) struct Moves {
 
 #[derive(Default)]
 struct MovesState {
-    /// The copies that are being made, and unused ones that were found at start-up.
+    /// The copies that are being made, and unused ones that were found at startup.
     copies: Vec<Arc<Partition>>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,
@@ -44,7 +44,7 @@ struct MovesState {
 }
 
 impl Moves {
-    /// Adds the copies that were found at start-up.
+    /// Adds the copies that were found at startup.
     pub fn found(&self, copies: Vec<Arc<Partition>>) {
         self.state.lock().copies.extend(copies);
     }
@@ -110,7 +110,7 @@ impl Moves {
         self.state.lock().chosen.remove(replica);
     }
 
-    /// Ends the threads. The next start continues the moves.
+    /// Ends the threads. The next startup continues the moves.
     pub fn stop(&self) {
         self.state.lock().stop = true;
         self.wake.notify_all();
@@ -144,7 +144,7 @@ impl Moves {
         }
     }
 
-    /// Returns false if the copy has taken over, or its directory has failed.
+    /// Discards the copy of a moving replica. Returns false if the copy has taken over, or its directory has failed.
     pub fn remove_copy(&self, core: &Core, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
         let is_left = copy.end_copy();
         self.forget(copy);

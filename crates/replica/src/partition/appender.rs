@@ -11,17 +11,17 @@ use super::Partition;
 use crate::settings::TopicSettings;
 use crate::{Acks, AppendError, AppendOrigin, Appended};
 
-/// Appends to one replica, under the settings that its topic had when this was made.
+/// Appends to one replica, under the settings that its topic had when the appender was created.
 #[derive(Clone)]
 pub struct Appender {
     partition: Arc<Partition>,
     settings: Arc<TopicSettings>,
 }
 
-/// A batch that has the format that its topic asks for.
+/// A batch that has passed validation and is in the format that its topic requires.
 pub struct ValidBatch {
     bytes: Bytes,
-    /// Its size before any conversion.
+    /// The batch's size before any conversion.
     received_bytes: usize,
 }
 
@@ -35,7 +35,7 @@ impl Appender {
         &self.partition.topic
     }
 
-    /// What the caller has to check before it appends a client's batch.
+    /// The schema validation that the caller has to run before it appends a client's batch.
     pub fn schema_validation(&self) -> Option<SchemaValidation> {
         self.settings.schema_validation
     }
@@ -70,12 +70,12 @@ impl Appender {
         Ok(ValidBatch { bytes, received_bytes: records.len() })
     }
 
-    /// Counts a batch that the caller refuses among the topic's failed writes.
+    /// Adds a batch that the caller has rejected to the topic's failed writes.
     pub fn count_rejection(&self) {
         self.partition.traffic.failed_writes.add(1);
     }
 
-    /// The batch is copied if anything else still refers to its bytes.
+    /// Appends a validated batch. The batch is copied if anything else still refers to its bytes.
     ///
     /// # Errors
     /// As for [`ReplicaManager::append`](crate::ReplicaManager::append).
@@ -85,7 +85,7 @@ impl Appender {
         appended
     }
 
-    /// Both steps. A coordinator's batch is not validated.
+    /// Validates and appends records. A coordinator's batch is not validated.
     pub(crate) fn append_records(
         &self,
         records: Bytes,

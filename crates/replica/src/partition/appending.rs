@@ -61,9 +61,8 @@ impl Partition {
         self.write(state, Acks::All, leadership, now, |log, epoch| log.append_marker(marker, epoch, now))
     }
 
-    /// Whether a producer's batch continues a transaction that is open here. If not, the answer has
-    /// a guard to pass to the append, once the transaction's coordinator has confirmed that the
-    /// partition belongs to the transaction.
+    /// Whether a producer's batch continues a transaction that is open here. If not, the result has a guard to pass to
+    /// the append, once the transaction's coordinator has confirmed that the partition belongs to the transaction.
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
@@ -131,7 +130,8 @@ impl Partition {
         use raftsman_log::AppendError as Log;
         let message = error.to_string();
         match error {
-            // A new leader may have the missing batches, and producers treat these errors as final.
+            // A leader that may have been replaced returns a retriable error instead. A new leader may have the missing
+            // batches, and producers treat these errors as fatal.
             Log::OutOfOrderSequence { .. }
             | Log::InvalidProducerEpoch { .. }
             | Log::OutsideOfTransaction { .. }

@@ -16,7 +16,7 @@ pub(crate) struct CompactionRun {
     stage: CompactionStage,
 }
 
-/// The last step that is done.
+/// The last completed step of a compaction.
 enum CompactionStage {
     Chosen,
     Begun(Box<ActiveCompaction>),
@@ -137,7 +137,8 @@ impl Partition {
         state: &ReplicaState,
         request: &SubscribeRequest,
     ) -> Option<(LeaderEpoch, Offset)> {
-        let (follower, end) = (request.key.broker, request.log_end_offset);
+        let follower = request.key.broker;
+        let end = request.log_end_offset;
         let compacted = state.log.log_start_offset()..state.log.compacted_upto();
         let is_new_copy = matches!(&state.role, Role::Leader(leader) if leader.machine.is_sole_source_of(follower));
         if !is_new_copy && state.compaction_guard.may_have_removed_after(end, compacted) {
@@ -180,7 +181,8 @@ impl Partition {
     fn compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
         self.state.lock().log.compaction_finished(compaction);
         self.queue_flush();
-        let (plan, stats) = (compaction.plan(), compaction.stats());
+        let plan = compaction.plan();
+        let stats = compaction.stats();
         tracing::info!(
             partition = %self.name(),
             from = plan.first_dirty,
@@ -192,8 +194,8 @@ impl Partition {
         );
     }
 
-    /// Logs why a compaction ended early, if it matters, and takes the directory offline if its
-    /// disk failed. Otherwise the log is as good as before.
+    /// Logs why a compaction ended early, if it matters, and takes the directory offline if its disk failed. Otherwise
+    /// the log is still usable.
     fn compaction_failed(&self, error: &CompactionError) {
         match error {
             CompactionError::Corrupt { path, offset, .. } => {
@@ -251,7 +253,7 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// The offset below which every replica has the records, as far as this one knows.
+    /// The offset below which every replica has the records, as far as this replica knows.
     pub(super) fn replicated_offset(&self) -> Offset {
         match &self.role {
             Role::Leader(leader) => leader.machine.replicated_offset(),

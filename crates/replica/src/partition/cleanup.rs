@@ -24,13 +24,13 @@ pub(super) struct ActiveCompaction {
 }
 
 impl Partition {
-    /// `None` means that the replica has to keep everything for now.
+    /// Grants access to the operations that delete data. `None` if the replica must not delete anything for now.
     pub(super) fn cleanup<'a>(&self, state: &'a mut ReplicaState) -> Option<Cleanup<'a>> {
         if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
             return None;
         }
         let policy = self.core.deletion_permit()?.settings(self.at.topic_id, &self.core.config);
-        // The two differ while a change is being applied.
+        // The replica's settings differ from the metadata's while a change is being applied.
         let applied = self.settings.read();
         let is_applied = applied.log == policy.log && applied.tiering == policy.tiering;
         is_applied.then(|| Cleanup { state, policy, now: self.core.wall_time() })
@@ -81,12 +81,13 @@ impl Cleanup<'_> {
         Ok(self.allows(compaction) && self.state.log.announce_swap(group)?)
     }
 
-    /// Returns false as [`announce_swap`](Self::announce_swap) does.
+    /// Replaces segments with their compacted group. Returns false in the same cases as
+    /// [`announce_swap`](Self::announce_swap).
     pub fn swap(self, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<bool, LogError> {
         Ok(self.allows(compaction) && self.state.log.swap(group, self.now)?)
     }
 
-    /// Whether the present policy removes everything that the compaction does.
+    /// Whether the current policy still permits every removal that the compaction's initial policy did.
     fn allows(&self, compaction: &ActiveCompaction) -> bool {
         let (present, initial) = (&self.policy.log, &compaction.policy.log);
         present.compact

@@ -16,14 +16,14 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::MAX_COLD_READS;
 use crate::incidents::Incident;
 
-/// The most epochs by which the controller is asked to raise a leader epoch. It writes a record for
-/// each one.
+/// The most epochs by which the controller is asked to raise a leader epoch. The controller writes a record for each
+/// epoch.
 const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
-/// The most batches that are remembered. Followers may wait for different ones at the same time.
+/// The capacity of `KnownBatches`. Followers may wait for different ones at the same time.
 const MAX_KNOWN: usize = 8;
 
-/// The log's generation, its number of cuts, and the offset after the record that was asked for.
+/// The log's generation, its number of truncations, and the offset after the record that was asked for.
 type BatchKey = (u64, u64, Offset);
 
 /// The batches that were looked up last, so that an idle log is not read at each change of leader.
@@ -53,7 +53,8 @@ impl Partition {
     /// Asks the controller for a leader epoch above those in the log. The replica leads or follows
     /// when the metadata has one.
     pub(super) fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState) {
-        let (log_epoch, epoch) = (state.latest_epoch(), state.leader_epoch);
+        let log_epoch = state.latest_epoch();
+        let epoch = state.leader_epoch;
         let example = || format!("{} with epoch {log_epoch} in the log", self.name());
         if log_epoch.0.saturating_sub(epoch.0) > MAX_EPOCHS_BEHIND {
             return self.core.incident_in(self.at, Incident::LeaderEpochFarBehindLog, example);
@@ -64,8 +65,8 @@ impl Partition {
         self.core.isr_queue.push(Arc::clone(self), request);
     }
 
-    /// Whether [`batch_before`](Partition::batch_before) can answer without waiting for the disk.
-    /// If not, the batch is read on a blocking thread, because this one serves other subscriptions.
+    /// Whether [`batch_before`](Partition::batch_before) can return without waiting for the disk. If not, the batch is
+    /// read on a blocking thread, because the caller serves other subscriptions.
     pub(super) fn prepare_batch_before(self: &Arc<Self>, state: &mut ReplicaState, end: Offset) -> bool {
         let Err(cold) = self.batch_from_memory(state, end) else { return true };
         if !std::mem::replace(&mut state.batches.is_loading, true) {
@@ -120,11 +121,12 @@ impl Partition {
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.epoch_end_for(state, request)?;
-        // A subscription of another leader epoch is refused anyway, and the follower's log may have
-        // been truncated since.
+        // A subscription of another leader epoch is rejected anyway, and the follower's log may have been truncated
+        // since.
         let agrees =
             request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
-        if let Some(theirs) = last_batch.filter(|_| agrees)
+        if agrees
+            && let Some(theirs) = last_batch
             && self.batch_before(state, request.log_end_offset).is_some_and(|ours| ours != theirs)
         {
             self.incident(Incident::EpochUsedTwice { follower: request.key.broker });
@@ -158,8 +160,8 @@ impl Partition {
     }
 }
 
-/// `None` for a batch that compaction has rewritten. Each replica compacts by itself, so the
-/// checksums of such a batch differ between logs that agree.
+/// The base offset and CRC of a batch, or `None` if compaction has rewritten it. Each replica compacts independently,
+/// so the checksums of such a batch differ between logs that agree.
 fn identity(header: &BatchHeader) -> Option<BatchIdentity> {
     let is_whole = i64::from(header.record_count) == header.next_offset() - header.base_offset;
     (is_whole && !header.has_delete_horizon())

@@ -41,13 +41,14 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub findings: Findings,
-    /// Corrupt objects in tiered storage, by their first offsets. `findings` has the counters of both.
+    /// Corrupt objects in tiered storage, by their first offsets. `findings` has the counters for both segments and
+    /// objects.
     pub object_findings: Findings,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
     /// The metadata image that was applied last; empty until the first is current.
     image: RwLock<Arc<MetadataImage>>,
-    /// The same image, until the registration in it is replaced.
+    /// The same image as `image`, or `None` once this broker's registration in that image has been replaced.
     current: RwLock<Option<Arc<CurrentImage>>>,
     broker_epoch: AtomicI64,
     clock: Arc<dyn Clock>,
@@ -88,7 +89,8 @@ impl Core {
         self.clock.monotonic()
     }
 
-    /// This node's time, or the majority's if the two are far apart. Other nodes expire records by it.
+    /// This node's time, or that of the majority of nodes if the two are far apart, because other nodes expire records
+    /// by the timestamps from this clock.
     pub fn wall_time(&self) -> WallTime {
         let own = self.clock.wall();
         self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
@@ -136,10 +138,9 @@ impl Core {
         self.broker_epoch.swap(epoch.0, Ordering::AcqRel) != epoch.0
     }
 
-    /// Records the controller's answer to a heartbeat that was sent at `sent`. Returns whether the
-    /// answer counts as contact. It does not if the controller has fenced this broker and the
-    /// metadata here does not show that yet: other brokers may already lead this broker's
-    /// partitions.
+    /// Records the controller's response to a heartbeat that was sent at `sent`. Returns whether the response counts as
+    /// contact. It does not if the controller has fenced this broker and the metadata here does not show that yet:
+    /// other brokers may already lead this broker's partitions.
     pub fn controller_heard(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());
@@ -159,8 +160,8 @@ impl Core {
         self.count_incident(None, incident, example);
     }
 
-    /// Like [`incident`](Self::incident), for one that may hit a partition repeatedly. Each log
-    /// line counts the partition once.
+    /// Like [`incident`](Self::incident), for an incident that may hit a partition repeatedly. Each log line counts the
+    /// partition once.
     pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
         self.count_incident(Some(at), incident, example);
     }
@@ -173,7 +174,8 @@ impl Core {
 
     /// Logs a broken stream. That is expected if one of the two brokers is stopping or fenced.
     pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
-        let (image, now) = (self.image(), self.now());
+        let image = self.image();
+        let now = self.now();
         let is_expected = !image.is_active(broker) || !image.is_active(self.me());
         self.incidents.connection_lost(now, broker, cause, is_expected, self.contact.is_live(now));
     }
@@ -339,8 +341,8 @@ impl HousekeepingQueue {
         self.work.lock().take()
     }
 
-    /// Waits for work, at most for `idle`. Urgent work is returned at once. Other work is collected
-    /// for one `tick` before it is returned.
+    /// Waits for work, at most for `idle`. Urgent work is returned immediately. Other work is collected for one `tick`
+    /// before it is returned.
     pub fn wait(&self, tick: Duration, idle: Duration) -> HousekeepingWork {
         let mut work = self.work.lock();
         if work.is_empty() {

@@ -36,7 +36,7 @@ impl Partition {
         self.advance_start(state, RecordsDeleted { before, leader_epoch })
     }
 
-    /// Deletes committed records of a leader.
+    /// Advances a leader's log start offset. The caller ensures that the deleted records are committed.
     pub(super) fn advance_start(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,
@@ -64,11 +64,12 @@ impl Partition {
         }
     }
 
-    /// Rolls and deletes segments as the topic's settings say, but deletes only committed records,
-    /// and of a tiered topic only those that the bucket has.
+    /// Rolls and deletes segments as the topic's settings say, but deletes only committed records, and of a
+    /// tiered topic only those that are in object storage.
     pub fn apply_retention(self: &Arc<Self>) {
         self.delete_segments_below_start();
-        let (mut total, from) = (DeletedSegments::default(), self.local_start());
+        let mut total = DeletedSegments::default();
+        let from = self.local_start();
         loop {
             let DeletedSegments { segments, bytes, expired } = self.retention_step();
             total.segments += segments;
@@ -91,8 +92,7 @@ impl Partition {
         }
         let start = state.log.log_start_offset();
         let rolled = state.log.roll_if_due(self.core.wall_time());
-        // Also done after an error: deleting segments frees the space that a new segment may have
-        // lacked.
+        // Retention runs even if the roll failed: deleting segments frees the space that a new segment may have lacked.
         let deleted = self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments()).transpose();
         for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
             self.directory().log_failed(&self.core, error);
@@ -205,7 +205,7 @@ impl Partition {
             .then(|| (state.log.log_start_offset(), state.log.generation()))
     }
 
-    /// The result of [`start_to_checkpoint`](Self::start_to_checkpoint) is on the disk.
+    /// Records that the result of [`start_to_checkpoint`](Self::start_to_checkpoint) is on disk.
     pub fn start_checkpointed(self: &Arc<Self>, directory: &Arc<Directory>, (start, generation): (Offset, u64)) {
         let mut state = self.state.lock_for_visit();
         let is_same_log = state.log.generation() == generation && Arc::ptr_eq(self.directory(), directory);
@@ -217,8 +217,8 @@ impl Partition {
         }
     }
 
-    /// The checkpoint file was written, or a note that overrules it has been removed from the disk.
-    /// Updates the log start that would survive a crash.
+    /// Updates the log start offset that would survive a crash. Called after the checkpoint file was written,
+    /// or after the removal of the marker file that overrides the checkpoint was synced.
     pub(super) fn update_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) {
         let start = state.checkpointed_start;
         if state.durable_log_start != start && state.log.accepts_checkpointed_start(start) {
@@ -255,7 +255,8 @@ impl Partition {
 
 impl ReplicaState {
     fn log_start_event(&self) -> FollowerEvent {
-        let (log_start_offset, durable_log_start_offset) = (self.log.log_start_offset(), self.durable_log_start);
+        let log_start_offset = self.log.log_start_offset();
+        let durable_log_start_offset = self.durable_log_start;
         FollowerEvent::LogStartMoved { log_start_offset, durable_log_start_offset }
     }
 }

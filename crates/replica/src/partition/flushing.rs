@@ -44,7 +44,7 @@ impl Partition {
         }
     }
 
-    /// What the checkpoint files say about this replica.
+    /// This replica's offsets for the checkpoint files; `None` if the replica is offline.
     pub fn checkpoint(&self) -> Option<Checkpoint> {
         let state = self.state.lock_for_visit();
         (state.availability != Availability::Offline).then(|| Checkpoint {
@@ -56,7 +56,7 @@ impl Partition {
         })
     }
 
-    /// The offsets returned by [`checkpoint`](Partition::checkpoint) are on the disk.
+    /// Records that the offsets returned by [`checkpoint`](Partition::checkpoint) are on the disk.
     pub fn checkpointed(self: &Arc<Self>, checkpoint: Checkpoint) {
         let mut state = self.state.lock_for_visit();
         // Offsets from before a truncation no longer apply.
@@ -70,8 +70,8 @@ impl Partition {
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
-            // The note that overruled the checkpoint file is removed. Until that is synced, a power
-            // failure would bring it back. (A copy is flushed by the thread that makes it.)
+            // The log has just removed the marker file that overrode the checkpoint. Until the removal is
+            // synced, a power failure would restore the file. (A future replica is flushed by its move.)
             self.queue_flush();
         }
         state.checkpointed_start = start;
@@ -91,14 +91,13 @@ impl Partition {
         }
         match (state.availability == Availability::Online, &state.role) {
             (false, _) => None,
-            // A copy has no role, and would not be found when the journal turns.
+            // A future replica has no role and bypasses the journal, because journal rotation would not find it.
             (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
             (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
         }
     }
 
-    /// Begins a flush after which the log does not need the journal of `directory`. `None` if it does
-    /// not need it now.
+    /// Begins a flush after which the log does not need the journal of `directory`. `None` if no such flush is needed.
     pub fn begin_sync(&self, directory: &Arc<Directory>) -> Result<Option<FlushTicket>, LogIsOffline> {
         let mut state = self.state.lock();
         Ok(if self.is_open_in(&state, directory)? { state.log.begin_flush() } else { None })
@@ -113,7 +112,7 @@ impl Partition {
         }
     }
 
-    /// False for a replica that has been deleted or moved.
+    /// Whether the log is open in `directory`. False after the replica was deleted or moved.
     fn is_open_in(&self, state: &ReplicaState, directory: &Arc<Directory>) -> Result<bool, LogIsOffline> {
         if !Arc::ptr_eq(self.directory(), directory) {
             return Ok(false);
@@ -170,7 +169,7 @@ impl Partition {
             self.lead(*view);
         }
         if left {
-            // It is usually queued already, with the right urgency.
+            // The flush is usually queued already, with the right urgency.
             self.queue_flush_with(FlushUrgency::Delayed);
         }
         true
@@ -223,7 +222,7 @@ impl Partition {
     }
 }
 
-/// What a directory's checkpoint files say about a replica.
+/// A replica's offsets in the checkpoint files of its log directory.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Checkpoint {
     pub recovery_point: Offset,

@@ -14,7 +14,7 @@ use crate::disk::flush_queue::FlushUrgency;
 use crate::incidents::Incident;
 use crate::partition::core::FetchStream;
 
-/// Events for further steps, the next one last.
+/// A stack of pending events: the last element is handled first.
 type Events = SmallVec<[FollowerEvent; 2]>;
 
 thread_local! {
@@ -49,7 +49,7 @@ impl Partition {
             return;
         }
         if state.latest_epoch() > epoch {
-            // Removes that epoch if it has no records.
+            // Truncating to the log end removes the log's newer epoch if that epoch has no records.
             let end = state.log.log_end_offset();
             if let Err(error) = state.log.truncate_to(end) {
                 return self.directory().log_failed(&self.core, &error);
@@ -104,8 +104,8 @@ impl Partition {
         waits
     }
 
-    /// Handles the leader's answer to a subscription, or its new watermarks. Returns whether the
-    /// follower needs a tick.
+    /// Handles the leader's response to a subscription, or its new watermarks. Returns whether the follower
+    /// needs a tick.
     pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
         use pb::subscription_state::State as Reply;
         let mut state = self.state.lock();
@@ -116,7 +116,8 @@ impl Partition {
         let mut producers = None;
         let event = match response.state {
             Some(Reply::Diverging(diverging)) => {
-                let (epoch, leader_end) = (LeaderEpoch(diverging.epoch), diverging.end_offset);
+                let epoch = LeaderEpoch(diverging.epoch);
+                let leader_end = diverging.end_offset;
                 FollowerEvent::Diverging { subscription, leader_end, own: state.log.end_offset_for(epoch) }
             }
             Some(Reply::Rejected(rejected)) => {
@@ -125,15 +126,16 @@ impl Partition {
                     follower.is_behind_compaction = rejected.compacted_upto.is_none_or(|upto| end <= upto);
                 }
                 producers = Some(rejected.producers);
-                let (error, log_start_offset) = (error_code(rejected.error_code), rejected.log_start_offset);
+                let error = error_code(rejected.error_code);
+                let log_start_offset = rejected.log_start_offset;
                 FollowerEvent::Rejected { subscription, error, log_start_offset }
             }
             Some(Reply::Watermarks(pb::Watermarks { high_watermark, log_start_offset, replicated_offset })) => {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // An unknown message from a newer version of the leader. It cannot be the answer to
-            // anything that this version asked.
+            // An unknown message from a newer version of the leader. It cannot be the response to anything
+            // that this version asked.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
@@ -148,19 +150,22 @@ impl Partition {
         waits
     }
 
-    /// Steps the follower's state machine and carries out its effects, some of which cause further
-    /// steps. `payload` came with the event: records, or the producer states of a refusal.
+    /// Steps the follower's state machine and carries out its effects, some of which cause further steps.
+    /// `payload` came with the event: records, or the producer states of a rejection.
+    // tidy: long because one match handles every effect of the state machine
     pub(super) fn step_follower(
         self: &Arc<Self>,
         state: &mut ReplicaState,
         event: FollowerEvent,
         mut payload: Option<Bytes>,
     ) {
-        let (mut events, mut effects): (Events, _) = (smallvec![event], EFFECTS.take());
+        let mut events: Events = smallvec![event];
+        let mut effects = EFFECTS.take();
         while let Some(event) = events.pop() {
             let Role::Follower(FollowerRole { machine, stream, .. }) = &mut state.role else { return };
             machine.step(self.core.now(), event, &mut effects);
-            let (leader, leader_epoch) = (machine.leader(), machine.leader_epoch());
+            let leader = machine.leader();
+            let leader_epoch = machine.leader_epoch();
             let stream = Arc::clone(stream);
             for effect in effects.drain(..) {
                 match effect {
@@ -221,8 +226,8 @@ impl Partition {
         EFFECTS.set(effects);
     }
 
-    /// Whether the leader has none of this replica's committed records, although it has not deleted
-    /// them: an empty replica has won an unclean election.
+    /// Whether truncating to `to` would remove all committed records, although the leader has not deleted
+    /// them. This happens when an empty replica has won an unclean election.
     fn would_lose_all(&self, state: &ReplicaState, to: Offset) -> bool {
         let start = state.log.log_start_offset();
         to <= start
@@ -240,7 +245,7 @@ impl Partition {
     }
 
     fn follow_truncation(self: &Arc<Self>, state: &mut ReplicaState, leader: BrokerId, to: Offset) -> Events {
-        // Corrupt batches may hide the position of the cut, so the repair comes first.
+        // Corrupt batches may hide the truncation point, so the repair comes first.
         if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
             return smallvec![FollowerEvent::AppendRejected];
         }
@@ -251,7 +256,7 @@ impl Partition {
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
         let end = state.log.log_end_offset();
-        // Otherwise the truncation removes only epochs without records.
+        // A truncation at the log end removes only empty epochs, so it is not reported.
         if to < end {
             let is_rewound = self.settings.read().mirror.as_ref().is_some_and(|it| it.state.is_rewinding());
             let incident = Incident::Truncated { leader, committed: to < state.high_watermark && !is_rewound };
@@ -354,7 +359,8 @@ impl Partition {
         state.cuts += 1;
         let log = state.position();
         state.high_watermark = state.high_watermark.clamp(log.start, log.end);
-        let (last_epoch, last_record_epoch) = (state.latest_epoch(), state.last_record_epoch());
+        let last_epoch = state.latest_epoch();
+        let last_record_epoch = state.last_record_epoch();
         // Events are taken from the end of the list.
         smallvec![self.log_start_uncertain(state), FollowerEvent::Truncated { log, last_epoch, last_record_epoch }]
     }

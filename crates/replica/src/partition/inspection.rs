@@ -14,10 +14,10 @@ pub struct ReplicaDescription {
     pub partition: i32,
     /// Bytes of all segments.
     pub size_bytes: u64,
-    /// How many records the log end is behind the high watermark that the replica knows. For a
-    /// copy: how many it is behind the replica's log end.
+    /// How many records the log end is behind the high watermark that the replica knows. For a future
+    /// replica: the lag behind the current replica's log end.
     pub offset_lag: Offset,
-    /// Whether it is a copy that will take the place of the replica in another log directory.
+    /// Whether this is a future replica, which will replace the current replica in another log directory.
     pub is_future: bool,
 }
 
@@ -26,23 +26,23 @@ pub struct ReplicaDescription {
 pub struct ReplicaInspection {
     /// Set if the replica leads.
     pub leader: Option<LeaderInspection>,
-    /// The leader that it follows, and in which epoch.
+    /// The leader that this replica follows, and the leader epoch.
     pub follows: Option<(BrokerId, LeaderEpoch)>,
     /// The newest leader epoch in the metadata.
     pub leader_epoch: LeaderEpoch,
     /// The newest leader epoch in the log.
     pub log_epoch: LeaderEpoch,
-    /// Everything below is committed, as far as the replica knows.
+    /// Records below this offset are committed, as far as the replica knows.
     pub high_watermark: Offset,
     pub log_start_offset: Offset,
-    /// Everything below is on the disk.
+    /// Records below this offset are synced to disk.
     pub flushed_offset: Offset,
     pub log_end_offset: Offset,
     /// Increases whenever the log is truncated or restarted.
     pub cuts: u64,
     /// Increases whenever a compacted segment replaces others.
     pub swaps: u64,
-    /// Whether its log directory has failed.
+    /// Whether the replica's log directory has failed.
     pub is_offline: bool,
 }
 
@@ -71,7 +71,7 @@ impl Partition {
         })
     }
 
-    /// What an election compares; `None` if the replica is not online.
+    /// The log's offsets and epochs, which the controller compares in an election; `None` if the replica is not online.
     pub fn summarize_log(&self) -> Option<LogSummary> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();
@@ -80,12 +80,12 @@ impl Partition {
         let latest = latest.map(|epoch| (epoch, end));
         let previous = |(epoch, _): &(LeaderEpoch, Offset)| state.log.known_end_offset_for(LeaderEpoch(epoch.0 - 1));
         let epochs = std::iter::successors(latest, previous).take(LogSummary::MAX_EPOCHS).collect();
-        // Only committed records are deleted.
+        // Only committed records are deleted, so the high watermark is at least the log start offset.
         let high_watermark = state.high_watermark.max(state.log.log_start_offset()).min(end);
         (state.availability == Availability::Online).then_some(LogSummary { end, high_watermark, epochs })
     }
 
-    /// The producers in its log, whether it leads or follows.
+    /// The producers in the log. Followers serve this request, too.
     pub fn active_producers(&self) -> Result<Vec<ActiveProducer>, FetchError> {
         let state = self.state.lock();
         self.check_epoch(&state, None)?;

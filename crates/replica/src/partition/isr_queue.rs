@@ -14,8 +14,8 @@ use crate::partition::core::Core;
 /// The most changes in one request, so that they fit into one metadata entry.
 const MAX_BATCH: usize = 1000;
 
-/// ISR changes on their way to the controller. A change is sent at once if no request is under way,
-/// otherwise together with others after the answer.
+/// ISR changes that wait to be sent to the controller. A change is sent immediately if no request is in
+/// flight, and is otherwise batched with others after the response.
 #[derive(Default)]
 pub(crate) struct IsrQueue {
     waiting: Mutex<BTreeMap<TopicIdPartition, (Arc<Partition>, IsrProposal)>>,
@@ -52,7 +52,7 @@ impl IsrBatch {
         self.0.iter().map(|(partition, proposal)| change(partition.at, proposal)).collect()
     }
 
-    /// Reports the answer to the leaders.
+    /// Reports the controller's response to the leaders.
     pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         match response {
             Ok(results) => deliver(self.0, &results),
@@ -71,7 +71,7 @@ impl IsrBatch {
     }
 }
 
-/// Sends proposals to the controller and reports the answers, until the broker stops.
+/// Sends proposals to the controller and reports the responses, until the broker stops.
 pub(crate) async fn drive(core: Arc<Core>) {
     loop {
         let Some(batch) = core.isr_queue.take() else {
@@ -101,7 +101,7 @@ fn deliver(batch: Vec<(Arc<Partition>, IsrProposal)>, results: &[IsrChangeResult
         let response = match results.get(&partition.at) {
             Some(ErrorCode::None) => IsrResponse::Committed,
             Some(error) => IsrResponse::Rejected(*error),
-            // An answer that omits a partition says nothing about it.
+            // If the response omits a partition, the outcome of its change is unknown.
             None => IsrResponse::Unknown,
         };
         partition.on_isr_response(proposal.leader_epoch, proposal.partition_epoch, response);

@@ -65,7 +65,8 @@ impl Partition {
         }
         let settings =
             LeaderSettings { replica_lag_time_max: self.core.config.replica_lag_time_max, ..Default::default() };
-        let (position, high_watermark) = (state.position(), state.high_watermark);
+        let position = state.position();
+        let high_watermark = state.high_watermark;
         let mut effects = Vec::new();
         let now = self.core.now();
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
@@ -106,9 +107,9 @@ impl Partition {
         }
     }
 
-    /// Handles a follower's subscription. Only epochs decide whether it is accepted, not whether
-    /// controllers answer. Otherwise a leader without controllers would also lose its followers
-    /// when their streams break.
+    /// Handles a follower's subscription. Only epochs decide whether it is accepted, not whether controllers
+    /// respond. Otherwise a leader without controllers would also lose its followers when their streams
+    /// break.
     pub fn subscribe(
         self: &Arc<Self>,
         send_stream: &Arc<SendStream>,
@@ -119,7 +120,8 @@ impl Partition {
         let log_start_offset = state.log.log_start_offset();
         self.lose_earlier_streams(&mut state, request.key);
         let is_online = state.availability == Availability::Online;
-        // While its last batch is read from the disk, the follower is refused and tries again.
+        // While the batch to compare with the follower's last batch is read from disk, the subscription is
+        // rejected, and the follower retries.
         let is_ready = is_online
             && matches!(state.role, Role::Leader(_))
             && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));
@@ -148,7 +150,7 @@ impl Partition {
         }
     }
 
-    /// Handles the controller's answer to a proposal, or the lack of one.
+    /// Handles the controller's response to a proposal, or the lack of one.
     pub fn on_isr_response(
         self: &Arc<Self>,
         leader_epoch: LeaderEpoch,
@@ -294,8 +296,8 @@ impl ReplicaState {
     }
 }
 
-/// The producer states for a follower that has to start at the log start offset. Without them it
-/// would not recognize a repeated batch whose first copy was committed and deleted.
+/// The producer states for a follower that has to start at the log start offset. Without them it would not
+/// recognize a retried batch whose first copy was committed and deleted.
 pub(super) fn producers_for(log: &Log, error: ErrorCode, log_start_offset: Offset) -> Bytes {
     if error == ErrorCode::OffsetOutOfRange { log.producers_below(log_start_offset) } else { Bytes::new() }
 }

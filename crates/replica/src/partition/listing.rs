@@ -52,8 +52,8 @@ impl Partition {
         Some(waiting)
     }
 
-    /// Answers ListOffsets for one timestamp, but searches only the local log. Reads from the disk
-    /// and decompresses batches without the replica's lock.
+    /// Serves ListOffsets for one timestamp, but searches only the local log. Reads from the disk and
+    /// decompresses batches without the replica's lock.
     pub fn list_offset(
         &self,
         timestamp: i64,
@@ -106,7 +106,7 @@ impl Partition {
         }
     }
 
-    /// Checks whether this replica may answer. Returns its leader role if only the leader may.
+    /// Checks that this replica may serve the query. Returns the leader role if the query requires a leader.
     fn responding<'a>(
         &self,
         state: &'a ReplicaState,
@@ -126,7 +126,7 @@ impl Partition {
         if let (state, Some(found)) = self.look_up(MAX_TIMESTAMP, query)? {
             return Ok((state, Some(found)));
         }
-        // The record with the log's upper bound was deleted.
+        // The record with the log's largest known timestamp was deleted, so the remaining records are scanned.
         let mut largest = LargestTimestamp::default();
         loop {
             let next = self.state.lock().log.next_scan(&mut largest);
@@ -140,8 +140,8 @@ impl Partition {
         largest.found().map_or_else(|| Ok((self.state.lock(), None)), |timestamp| self.look_up(timestamp, query))
     }
 
-    /// Finds the first record with this timestamp or a later one. `MAX_TIMESTAMP` stands for the
-    /// log's upper bound. Returns the record with the locked state.
+    /// Finds the first record with this timestamp or a later one. `MAX_TIMESTAMP` stands for the log's
+    /// largest known timestamp. Returns the record with the locked state.
     fn look_up(
         &self,
         timestamp: i64,
@@ -159,7 +159,7 @@ impl Partition {
                 continue;
             }
             match found {
-                // Its segment was deleted. Another one may have a matching record.
+                // The searched segment was deleted. Another segment may have a matching record.
                 Ok(None) if timestamp != MAX_TIMESTAMP => break,
                 Ok(found) => return Ok((state, found)),
                 Err(error) => {
@@ -204,8 +204,8 @@ impl Partition {
         self.state.lock().log.log_start_offset()
     }
 
-    /// Answers ListOffsets of version 0: the start offsets of segments that were last written at
-    /// `timestamp` or earlier, and the end of the committed records.
+    /// Serves ListOffsets of version 0: the start offsets of segments that were last written at `timestamp`
+    /// or earlier, and the end of the committed records.
     pub fn list_segment_offsets(&self, timestamp: i64, offsets_max: usize) -> Result<Vec<Offset>, FetchError> {
         let state = self.state.lock();
         self.serving_leader(&state, None)?;

@@ -10,8 +10,8 @@ pub(crate) struct RecordsAhead {
     pub records: Offset,
     /// The offset of the first of these records that still exists.
     pub first: Offset,
-    /// That record's time as in [`raftsman_log::Log::recent_time_of`], if it is among the recent
-    /// records.
+    /// The time of the record at `first`, as in [`raftsman_log::Log::recent_time_of`], if it is among the
+    /// recent records.
     pub time_ms: Option<i64>,
 }
 
@@ -32,7 +32,7 @@ impl Partition {
         })
     }
 
-    /// What a consumer at this offset has not read yet, as far as this replica knows. `None` if it
+    /// What a consumer at this offset has not read yet, as far as this replica knows. `None` if the replica
     /// neither leads nor follows.
     pub fn ahead_of(&self, offset: Offset) -> Option<RecordsAhead> {
         let state = self.state.lock();
@@ -42,7 +42,7 @@ impl Partition {
         let end = state.high_watermark;
         let first = offset.max(state.log.log_start_offset());
         let time_ms = if first < end { state.log.recent_time_of(first) } else { None };
-        // Groups may commit any number as their offset.
+        // Groups may commit any number as their offset, so the subtraction could overflow.
         Some(RecordsAhead { records: end.saturating_sub(offset).max(0), first, time_ms })
     }
 

@@ -75,7 +75,7 @@ impl Partition {
                 let state = self.lock_mirror(based_on, LinkState::follows)?;
                 let deleted =
                     RecordsDeleted { before: state.high_watermark.min(*offset), leader_epoch: based_on.leader_epoch };
-                // Without a permit, the source's next response repeats the change.
+                // Without a deletion permit, the source's next response repeats the change.
                 if self.core.deletion_permit().is_some() {
                     self.advance_start(state, deleted).map_err(|_| AppendError::Storage)?;
                 }
@@ -95,8 +95,9 @@ impl Partition {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
         let mirror_epoch = self.settings.read().mirror.as_ref().filter(|it| allows(it.state)).map(|it| it.epoch);
-        let is_unchanged = (leader_epoch, mirror_epoch, state.log.log_end_offset())
-            == (based_on.leader_epoch, Some(based_on.mirror_epoch), based_on.end);
+        let is_unchanged = leader_epoch == based_on.leader_epoch
+            && mirror_epoch == Some(based_on.mirror_epoch)
+            && state.log.log_end_offset() == based_on.end;
         if is_unchanged { Ok(state) } else { Err(AppendError::NotLeaderOrFollower) }
     }
 
@@ -107,11 +108,13 @@ impl Partition {
     ) -> Result<(), AppendError> {
         let bytes_max = self.settings.read().log.segment_bytes.min(APPEND_BYTES) as usize;
         while let Some(first) = batches.first() {
-            let (mut count, mut size) = (1, first.size_in_bytes());
+            let mut count = 1;
+            let mut size = first.size_in_bytes();
             while let Some(next) = batches.get(count).filter(|next| size + next.size_in_bytes() <= bytes_max) {
-                (count, size) = (count + 1, size + next.size_in_bytes());
+                count += 1;
+                size += next.size_in_bytes();
             }
-            // Followers could not receive it.
+            // Followers could not receive a batch of this size.
             if size > self.core.config.batch_bytes_max {
                 let message = format!("a batch of {size} bytes exceeds socket.request.max.bytes: raise that setting");
                 return Err(AppendError::Invalid { code: ErrorCode::MessageTooLarge, message, records: Vec::new() });
@@ -125,12 +128,14 @@ impl Partition {
                 bytes.extend_from_slice(batch.bytes());
                 patch_base_offset_and_epoch(&mut bytes[position..], batch.base_offset(), based_on.leader_epoch);
             }
-            let (state, now) = (self.lock_mirror(based_on, LinkState::copies)?, self.core.wall_time());
+            let state = self.lock_mirror(based_on, LinkState::copies)?;
+            let now = self.core.wall_time();
             let leadership = self.writable_epoch(&state, Acks::All)?;
             let appended =
                 self.write(state, Acks::All, leadership, now, |log, _| log.append_copied(bytes.freeze(), now));
             self.traffic.appended(size, &appended);
-            (based_on.end, batches) = (appended?.last_offset + 1, &batches[count..]);
+            based_on.end = appended?.last_offset + 1;
+            batches = &batches[count..];
         }
         Ok(())
     }
@@ -156,7 +161,8 @@ impl Partition {
         self.move_log_end(&mut state, based_on.leader_epoch, &|log| truncate_committed(log, to))
     }
 
-    /// In the new epoch the followers find that their logs differ, and move them to the same offset.
+    /// Applies `change` to the log, resigns and requests a new leader epoch. In that epoch the followers
+    /// detect the divergence, and move their log ends to the same offset.
     fn move_log_end(
         self: &Arc<Self>,
         state: &mut ReplicaState,
@@ -196,7 +202,8 @@ impl Partition {
                 coordinator_epoch: producer.coordinator_epoch.max(0),
                 bumps_epoch: false,
             };
-            let (state, now) = (self.lock_mirror(based_on, LinkState::aborts_transactions)?, self.core.wall_time());
+            let state = self.lock_mirror(based_on, LinkState::aborts_transactions)?;
+            let now = self.core.wall_time();
             let leadership = self.writable_epoch(&state, Acks::All)?;
             let appended =
                 self.write(state, Acks::All, leadership, now, |log, epoch| log.append_marker(&marker, epoch, now))?;

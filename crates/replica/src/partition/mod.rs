@@ -66,18 +66,18 @@ pub(crate) struct Partition {
     pub at: TopicIdPartition,
     pub topic: Arc<str>,
     directory: ReplicaDirectory,
-    /// The directory of its files, if this is a copy that does not have a replica's name yet.
+    /// The path of a future replica's files; `None` for a current replica.
     future_path: Option<PathBuf>,
     pub traffic: Arc<TopicTraffic>,
     core: Arc<Core>,
     settings: RwLock<Arc<TopicSettings>>,
     state: WatchedMutex<ReplicaState>,
-    /// Kept outside the state, so that waiting requests can be answered even while a blocked write
-    /// holds the state's lock.
+    /// Requests that wait for a commit. Kept outside `state`, so that they can be failed even while a blocked
+    /// write holds the state's lock.
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
-    /// Set by a read that may hold the lock. The next periodic visit rebuilds the index.
+    /// Set by a read that finds a corrupt index and may hold the state's lock. `flush_or_release` rebuilds the index.
     has_corrupt_index: AtomicBool,
     copier: CopierSlot,
 }
@@ -112,12 +112,12 @@ struct ReplicaState {
     /// Set while the leader epoch is too low for this log to lead or follow in it.
     epoch_request: Option<Box<IsrProposal>>,
     batches: KnownBatches,
-    /// Set while this replica is copied to another log directory. Compaction waits then: it could
-    /// remove the deletion of a record that the copy already has.
+    /// Set while this replica is copied to another log directory. Compaction waits then: it could remove the
+    /// tombstone for a record that the copy already has.
     is_copied: bool,
     /// Set while this follower leaves the ISR, to be replaced because it is corrupt.
     is_withdrawn: bool,
-    /// Set while the copy is about to take over.
+    /// Set while the future replica is about to replace this log.
     held_flushes: Option<HeldFlushes>,
     remote: RemoteState,
 }
@@ -138,7 +138,7 @@ struct LeaderRole {
 struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
-    /// Whether the leader's compaction may be why it refused the last subscription.
+    /// Whether the leader's compaction may be why it rejected the last subscription.
     is_behind_compaction: bool,
 }
 
@@ -153,8 +153,8 @@ impl Partition {
         settings: Arc<TopicSettings>,
     ) -> Arc<Partition> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
-        // The log start was just read from the disk. But a note in the log's directory may overrule
-        // the checkpoint file at the next start.
+        // The log start was just read from the disk. But a marker file in the log's directory may override
+        // the checkpoint file at the next startup.
         let durable_log_start =
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);
@@ -311,14 +311,13 @@ impl Partition {
         self.future_path.clone().unwrap_or_else(named)
     }
 
-    /// How long its files are kept after its deletion (`file.delete.delay.ms`).
+    /// How long the replica's files are kept after its deletion (`file.delete.delay.ms`).
     pub fn file_delete_delay(&self) -> Duration {
         Duration::from_millis(u64::try_from(self.settings.read().log.file_delete_delay_ms).unwrap_or(0))
     }
 
-    /// Ends the replica because the broker stops. The returned ticket covers what remains to be
-    /// synced, together with other replicas. Pass it to
-    /// [`complete_close`](Partition::complete_close) after that.
+    /// Begins to close the replica at shutdown. The returned ticket covers what remains to be synced,
+    /// together with other replicas. Pass it to [`complete_close`](Partition::complete_close) after that.
     ///
     /// # Errors
     /// If something could not be written.
@@ -372,7 +371,8 @@ impl Partition {
     }
 
     fn leave_role(self: &Arc<Self>, state: &mut ReplicaState, error: &AppendError) {
-        (state.pending_view, state.epoch_request) = (None, None);
+        state.pending_view = None;
+        state.epoch_request = None;
         state.remote.end_role();
         match std::mem::replace(&mut state.role, Role::Idle) {
             Role::Idle => {}

@@ -1,5 +1,5 @@
-//! A replica that moves to another log directory, and its copy there. The copy is a [`Partition`]
-//! without a role. Only the thread that moves it writes to it.
+//! A replica that moves to another log directory, and its copy there (Kafka's future replica). The copy is a
+//! [`Partition`] without a role. Only the thread that runs the move writes to the copy.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -91,9 +91,9 @@ impl From<AppendError> for CopyError {
     }
 }
 
-/// The replica's side.
+/// Methods for the source replica of a move.
 impl Partition {
-    /// The settings of its copy, which needs no memory for readers.
+    /// The settings for the future replica, which has no readers and so needs no tail cache.
     pub fn settings_for_copy(&self) -> TopicSettings {
         let mut settings = (**self.settings.read()).clone();
         settings.log.tail_cache_bytes = 0;
@@ -154,9 +154,8 @@ impl Partition {
         }
     }
 
-    /// Stops counting further records as flushed. A copy that has flushed the records counted so
-    /// far can then take over at once, however much is still appended. The hold ends after
-    /// [`MAX_HOLD`].
+    /// Stops counting further records as flushed. A copy that has flushed the records counted so far can then
+    /// take over immediately, however much is still appended. The hold ends after [`MAX_HOLD`].
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
@@ -202,7 +201,8 @@ impl Partition {
         if state.version() != version || !self.copy_last_records(&state, &mut next)? {
             return Ok(None);
         }
-        let (position, copied) = (state.position(), next.position());
+        let position = state.position();
+        let copied = next.position();
         if next.durable_log_start < state.durable_log_start {
             target.queue_checkpoint(&self.core);
             return Ok(None);
@@ -213,7 +213,7 @@ impl Partition {
         let path = target.files.partition_path(&self.topic, self.at.partition);
         target.files.check_case(&path)?;
         next.log.take_over(&state.log, path)?;
-        // Until the copy's new name is durable, a crash brings the old log back. That may need its
+        // Until the copy's new name is durable, a crash brings the old log back. The old log may need its
         // journal, which keeps its entries only as long as this lock is held.
         if next.log.flushed_offset() < position.flushed
             && let Err(error) = next.log.flush(self.core.wall_time())
@@ -226,7 +226,8 @@ impl Partition {
         // `next` holds the old log now, which must not be written or checkpointed any more.
         next.availability = Availability::Offline;
         next.log.abandon_files();
-        (state.durable_log_start, state.checkpointed_start) = (next.durable_log_start, next.checkpointed_start);
+        state.durable_log_start = next.durable_log_start;
+        state.checkpointed_start = next.checkpointed_start;
         drop(next);
         state.swaps += 1;
         state.is_copied = false;
@@ -240,7 +241,8 @@ impl Partition {
     /// Copies the records appended since the last read, if they are few and in memory. Returns
     /// whether the copy is complete.
     fn copy_last_records(&self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
-        let (end, now) = (state.log.log_end_offset(), self.core.wall_time());
+        let end = state.log.log_end_offset();
+        let now = self.core.wall_time();
         let mut left = MAX_LAST_BYTES;
         while next.log.log_end_offset() < end {
             let is_first = left == MAX_LAST_BYTES;
@@ -258,9 +260,9 @@ impl Partition {
     }
 }
 
-/// The copy's side.
+/// Methods for the future replica (the copy).
 impl Partition {
-    /// Whether the copy's directory does not have a replica's name yet.
+    /// Whether this is a future replica, whose directory does not have its final name yet.
     pub fn is_future(&self) -> bool {
         self.future_path.is_some()
     }
@@ -271,7 +273,7 @@ impl Partition {
         LogEnd { start: position.start, end: position.end, last_epoch: state.latest_epoch() }
     }
 
-    /// Removes what differs from the replica's log. Returns whether the two agree now.
+    /// Truncates or resets the copy if it diverges from the source log. Returns true if the logs already agreed.
     pub fn agree(self: &Arc<Self>, comparison: &CopyComparison) -> Result<bool, CopyError> {
         let mut state = self.state.lock();
         state.check_copy()?;
@@ -301,7 +303,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Fails unless the disk has as much room as a client's write needs.
+    /// Fails unless the disk has as much free space as a client's write needs.
     pub fn check_space(&self, bytes: usize) -> Result<(), CopyError> {
         let directory = self.directory();
         if directory.has_space(bytes, true) { Ok(()) } else { Err(CopyError::Full(directory.path.clone())) }

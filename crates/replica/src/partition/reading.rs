@@ -16,17 +16,19 @@ type AbortedTransactions = Option<Vec<AbortedTransaction>>;
 
 /// Where the records of a fetch are.
 enum Source {
-    /// There are none to read yet.
+    /// There are no records to read yet.
     Nowhere,
     /// In the local log, within this range.
     Local(Range<Offset>),
-    /// In the bucket, below this start of the local log.
+    /// In object storage. The offset is the local log start offset.
     Remote(Arc<RemoteLog>, Offset),
 }
 
 impl Fetched {
     fn with(mut self, data: ReadData, aborted: AbortedTransactions) -> Fetched {
-        (self.chunks, self.next_offset, self.aborted) = (data.chunks, data.next_offset, aborted);
+        self.chunks = data.chunks;
+        self.next_offset = data.next_offset;
+        self.aborted = aborted;
         self.oversized_bytes = data.oversized_bytes;
         self
     }
@@ -95,7 +97,7 @@ impl Partition {
         fetched: Fetched,
     ) -> Result<Fetched, FetchError> {
         match source {
-            Source::Remote(log, local_start) => self.fetch_remote((&log, local_start), read, fetched),
+            Source::Remote(log, local_start) => self.fetch_remote(&log, local_start, read, fetched),
             _ => Ok(fetched),
         }
     }
@@ -154,7 +156,7 @@ impl Partition {
         let local_start = state.log.log_start_offset();
         let source = match state.tiered().filter(|log| read.fetch_offset < log.end.min(local_start)) {
             Some(log) => Source::Remote(Arc::clone(log), local_start),
-            // This skips a gap between the two parts.
+            // The read skips any gap between the remote and the local log.
             None => Source::Local(read.fetch_offset.max(local_start)..upto),
         };
         Ok((fetched, source))
@@ -167,7 +169,7 @@ impl Partition {
             return Err(FetchError::NotLeaderOrFollower);
         }
         let (start, end) = (state.start(), state.log.log_end_offset());
-        // Only the leader reads the bucket, and knows for certain what is there.
+        // Only the leader reads object storage, and knows for certain what is there.
         if state.log.config().is_tiered && read.fetch_offset < state.log.log_start_offset() {
             return Err(FetchError::NotLeaderOrFollower);
         }
@@ -179,8 +181,7 @@ impl Partition {
         Ok((fetched, if read.fetch_offset < upto { Source::Local(read.fetch_offset..upto) } else { Source::Nowhere }))
     }
 
-    /// The in-sync followers that have the records from this offset on. None if this replica does not
-    /// lead.
+    /// The in-sync followers that have the records from this offset on. Empty if this replica does not lead.
     pub fn followers_with(&self, offset: Offset) -> Vec<BrokerId> {
         match &self.state.lock().role {
             Role::Leader(leader) => leader.machine.followers_with(offset).collect(),
@@ -188,10 +189,9 @@ impl Partition {
         }
     }
 
-    /// Converts a failed read to the client's error. A failed read takes the directory offline, as
-    /// a failed write does, because the replica cannot be trusted. A damaged batch says nothing
-    /// about other batches, so only its segment is repaired. Too many open files say nothing about
-    /// the disk.
+    /// Converts a failed read to the client's error. A failed read takes the directory offline, as a failed
+    /// write does, because the replica cannot be trusted. A corrupt batch says nothing about other batches,
+    /// so only its segment is repaired. Too many open files say nothing about the disk.
     pub(super) fn read_failed(&self, error: &ReadError) -> FetchError {
         if let Some(base_offset) = error.corrupt_segment() {
             return self.corrupt_read(base_offset, error);
@@ -246,7 +246,7 @@ impl Partition {
         }
     }
 
-    /// Checks the epochs first, then whether this broker leads and may answer.
+    /// Checks the epochs first, then whether this broker leads and may serve clients.
     pub(super) fn serving_leader<'a>(
         &self,
         state: &'a ReplicaState,

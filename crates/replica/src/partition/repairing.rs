@@ -11,8 +11,7 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::{AppendError, FetchError};
 
 impl Partition {
-    /// Has the segment with this offset checked, and repaired if it is corrupt. Does not lock the
-    /// replica.
+    /// Schedules a check of the segment with this offset, and its repair if it is corrupt. Does not lock the replica.
     pub fn report_corruption(&self, offset: Offset, cause: &str) {
         if self.core.findings.report((self.at, offset), &self.topic, cause) {
             tracing::error!(partition = %self.name(), "a segment is corrupt: {cause}");
@@ -28,7 +27,7 @@ impl Partition {
         }
     }
 
-    /// Uses the log, unless the replica is closed or offline.
+    /// Runs `work` on the locked log, unless the replica is closed or offline.
     pub fn with_open_log<T>(&self, work: impl FnOnce(&mut Log) -> T) -> Option<T> {
         let mut state = self.state.lock();
         (state.availability == Availability::Online).then(|| work(&mut state.log))
@@ -46,7 +45,7 @@ impl Partition {
             return Ok(None);
         }
         let begun = state.log.begin_repair(base_offset, self.core.wall_time())?;
-        // That has flushed the log, and acks may be waiting for it.
+        // `begin_repair` has flushed the log, and acks may be waiting for that flush.
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
         self.core.activity.note();
@@ -110,14 +109,15 @@ impl Partition {
         if from.max(state.log.log_start_offset()) >= state.log.log_end_offset() {
             return Ok(());
         }
-        let (directory, now) = (self.directory(), self.core.wall_time());
+        let directory = self.directory();
+        let now = self.core.wall_time();
         let entry = (self.at, &self.topic, QuarantineKind::Truncated);
         directory.quarantine.add(&directory.files, entry, now, |path, _| state.log.copy_tail(from, path, now))?;
         self.core.findings.wake.notify_one();
         Ok(())
     }
 
-    /// Truncates a follower's log, and keeps the committed records among those that it removes.
+    /// Truncates a follower's log, and quarantines the committed records among those that it removes.
     pub(super) fn truncate_to_leader(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         if to < state.high_watermark {
             self.quarantine_tail(state, to)?;

@@ -32,7 +32,7 @@ pub(crate) struct ScrubbedSegment {
 }
 
 pub(crate) enum ScrubError {
-    /// The repair has been told. The scrub can continue at `next`, if a segment follows.
+    /// The segment was reported for repair. The scrub can continue at `next`, if a segment follows.
     Corrupt {
         cause: String,
         next: Option<Offset>,
@@ -80,7 +80,8 @@ impl Partition {
         if state.availability != Availability::Online || state.log.offline_error().is_some() {
             return Err(ScrubError::Offline);
         }
-        let (scrub, version) = (state.log.begin_scrub(offset), state.file_version());
+        let scrub = state.log.begin_scrub(offset);
+        let version = state.file_version();
         drop(state);
         let scrub = scrub.map_err(|error| self.scrub_failed(&error, None))?;
         let mut read_bytes = 0;
@@ -89,7 +90,8 @@ impl Partition {
             visit(header)
         });
         self.core.scrubber.read_bytes.add(read_bytes);
-        let (offsets, is_active) = (scrub.offsets.clone(), scrub.is_active);
+        let offsets = scrub.offsets.clone();
+        let is_active = scrub.is_active;
         let next = (!is_active).then_some(offsets.end);
         let mut scrubbed = ScrubbedSegment { offsets, is_active, has_new_index: false };
         match verdict {
@@ -163,8 +165,8 @@ impl Partition {
         Ok(files)
     }
 
-    /// The directory stays online: a broker would otherwise fail after every restart, because of a
-    /// sector that no client reads.
+    /// Records an I/O error of the scrub. The directory stays online, because a bad sector that no client
+    /// reads would otherwise fail the broker after every restart.
     fn scrub_failed(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {
             return ScrubError::Retry(error.to_string());

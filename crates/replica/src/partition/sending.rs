@@ -95,7 +95,8 @@ impl StreamedReplica for Partition {
             Err(error) => {
                 let send_stream =
                     leader.subscribers.iter().find(|(other, _)| *other == key).map(|(_, s)| Arc::clone(s));
-                let (code, log_start_offset) = (error.error_code(), state.log.log_start_offset());
+                let code = error.error_code();
+                let log_start_offset = state.log.log_start_offset();
                 let producers = producers_for(&state.log, code, log_start_offset);
                 drop(state);
                 self.read_failed(&error);
@@ -127,10 +128,10 @@ impl Partition {
     fn limit(&self, leader: &LeaderRole, read: &FollowerRead) -> Result<SendLimit, SendDelay> {
         let now = self.core.now();
         if leader.machine.waits_for(read.key.broker, now) {
-            // Acks depend on this follower.
+            // Acks depend on this follower, so it is not throttled.
             return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
         }
-        // With too few replicas in sync, producers are refused until a follower has caught up.
+        // With too few replicas in sync, produce requests are rejected until a follower has caught up.
         let can_wait = leader.machine.check_append().is_ok();
         if can_wait && !read.may_catch_up {
             return Err(SendDelay::WindowFull);
@@ -149,8 +150,8 @@ impl Partition {
     }
 }
 
-/// A follower appends what it receives to one segment, which has 2³¹ offsets. In a compacted log, a
-/// small read can cover more.
+/// Limits the offset range of a read. A follower appends what it receives to one segment, which has 2³¹
+/// offsets. In a compacted log, a small read can cover more.
 fn limit_offset_range(read: &mut ReadData, from: Offset) {
     let limit = from.saturating_add(i32::MAX.into());
     if read.next_offset > limit {

@@ -13,9 +13,9 @@ use crate::{AppendError, FetchError};
 pub(crate) enum Certainty {
     /// No other broker leads.
     Sure,
-    /// No controller answers, but all followers that could replace this leader have confirmed it
-    /// within a session. Another broker may have become leader since, so errors that clients treat
-    /// as final are not sent.
+    /// No controller responds, but all followers that could replace this leader have confirmed it within a
+    /// session. Another broker may have become leader since, so errors that clients treat as final are not
+    /// sent.
     Followed,
     /// Another broker may have been the leader for some time.
     Lost,
@@ -23,7 +23,8 @@ pub(crate) enum Certainty {
 
 impl Partition {
     pub(super) fn certainty(&self, leader: &LeaderRole) -> Certainty {
-        let (now, contact) = (self.core.now(), &self.core.contact);
+        let now = self.core.now();
+        let contact = &self.core.contact;
         if leader.machine.is_superseded() {
             return Certainty::Lost;
         }
@@ -42,9 +43,10 @@ impl Partition {
         leader.machine.confirmation(self.core.contact.unclean_default(), probed)
     }
 
-    /// Whether requests that wait on this leader may still expect an answer.
+    /// Whether requests that wait on this leader may still expect a response.
     pub(super) fn may_wait(&self, leader: &LeaderRole) -> bool {
-        let (now, contact) = (self.core.now(), &self.core.contact);
+        let now = self.core.now();
+        let contact = &self.core.contact;
         contact.is_live(now) || contact.may_wait(now, self.confirmation(leader))
     }
 
@@ -54,14 +56,14 @@ impl Partition {
         if self.certainty(leader) == Certainty::Sure { error } else { FetchError::NotLeaderOrFollower }
     }
 
-    /// Whether the metadata still names this replica as leader, but it must not answer any more.
+    /// Whether the metadata still names this replica as leader, but it must not serve clients any more.
     pub fn has_lost_leadership(&self) -> bool {
         let state = self.state.lock();
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
-    /// Whether this leader is without controllers and its followers have not confirmed yet that it
-    /// led at `since`. False for all other replicas: they answer at once, or refuse.
+    /// Whether this leader cannot reach the controllers and its followers have not confirmed yet that it led
+    /// at `since`. False for all other replicas: they serve or reject requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };
@@ -107,7 +109,7 @@ impl Partition {
         }
     }
 
-    /// The leader's role, if it may answer clients.
+    /// The leader's role, if this replica may serve clients.
     pub(super) fn serving<'a>(&self, state: &'a ReplicaState) -> Option<(&'a LeaderRole, Certainty)> {
         let Role::Leader(leader) = &state.role else { return None };
         let certainty = self.certainty(leader);

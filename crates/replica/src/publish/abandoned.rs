@@ -6,27 +6,34 @@ use raftsman_types::TopicId;
 
 use crate::ReplicaManager;
 
-/// The most folders of one call, so that the controller soon learns of the first ones.
+/// The most key prefixes emptied in one call, so that the controller soon learns of the first ones.
 const MAX_CONCURRENT_PREFIXES: usize = 100;
-/// The most objects of one deletion, which has a deadline.
+/// The most objects in one delete request, so that the request completes within its timeout.
 const OBJECTS_AT_ONCE: usize = 1000;
 
 impl ReplicaManager {
-    /// Empties abandoned folders whose delay is over and that no backup needs, if this is the live
-    /// broker with the lowest id. Returns the topics whose folders are empty now.
-    /// A failure is logged and ends the call.
+    /// Empties abandoned key prefixes whose delay is over and that no backup needs, if this is the live
+    /// broker with the lowest id. Returns the topics whose key prefixes are empty now. A failure is logged
+    /// and ends the call.
     pub async fn empty_abandoned_prefixes(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
-        let Some(image) = core.deletion_permit().filter(|_| core.may_delete_objects()) else { return Vec::new() };
-        let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
-        let (Some(remote), Some(cluster_id), true) = (&core.remote, &image.cluster_id, is_in_charge) else {
+        let Some(image) = core.deletion_permit() else { return Vec::new() };
+        if !core.may_delete_objects() {
+            return Vec::new();
+        }
+        let lowest_live_broker = image.brokers.keys().find(|id| image.is_active(**id));
+        if lowest_live_broker != Some(&core.me()) {
+            return Vec::new();
+        }
+        let (Some(remote), Some(cluster_id)) = (&core.remote, &image.cluster_id) else {
             return Vec::new();
         };
         let delay_ms = i64::try_from(remote.config.delete_delay.as_millis()).unwrap_or(i64::MAX);
         let until = core.wall_time().0.saturating_sub(delay_ms);
         let due = image.abandoned_prefixes.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
         let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).collect();
-        let (mut emptied, since) = (Vec::new(), remote.abandoned_since(&image));
+        let mut emptied = Vec::new();
+        let since = remote.abandoned_since(&image);
         for topic_id in due {
             let outcome = match remote.listed_backups(core).await {
                 Ok(_) if emptied.len() == MAX_CONCURRENT_PREFIXES => break,

@@ -92,9 +92,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Quarantines a damaged replica, or renames one that cannot be converted, so that it can be copied
-    /// again. Only done when the metadata no longer depends on it: another broker leads, and this
-    /// one is in neither the ISR nor the ELR. Returns whether the replica's path is free.
+    /// Quarantines a corrupt replica, or renames one that cannot be converted, so that it can be copied
+    /// again. Only done when the metadata no longer depends on it: another broker leads, and this one is in
+    /// neither the ISR nor the ELR. Returns whether the replica's path is free.
     fn discard_corrupt(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
         let mut corrupt = self.inner.corrupt.lock();
@@ -105,9 +105,9 @@ impl ReplicaManager {
         }
         let path = std::slice::from_ref(&replica.path);
         let is_gone = match replica.is_intact {
-            // Its files may be the only copy of its records, whatever the metadata says.
+            // An unconvertible replica's files may be the only copy of its records, whatever the metadata says.
             true => replica.directory.set_strays_aside(&self.inner.core, path),
-            false => self.quarantine_replica(&replica.directory, (at, &topic.name), &replica.path),
+            false => self.quarantine_replica(&replica.directory, at, &topic.name, &replica.path),
         };
         if is_gone {
             corrupt.remove(&at);
@@ -115,9 +115,9 @@ impl ReplicaManager {
         is_gone
     }
 
-    /// Frees the path of a new replica if a directory of that name is left from another topic.
-    /// Either that topic was deleted while this broker was away, or the directory has a damaged
-    /// topic id. Returns whether the path is free.
+    /// Frees the path of a new replica if a directory of that name is left from another topic. Either that
+    /// topic was deleted while this broker was down, or the directory has a corrupt topic id. Returns whether
+    /// the path is free.
     pub(super) fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
         if !directory.files.file_system().exists(path).unwrap_or(true) {
             return true;
@@ -150,7 +150,7 @@ impl ReplicaManager {
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 
-    /// The log directory in which a replica was found without a topic id. It may have records.
+    /// The log directory in which a replica was found without a topic id. Such a replica may have records.
     fn holding(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
         let holds = |directory: &&Arc<Directory>| {
             let path = directory.files.partition_path(&name.topic, name.partition);

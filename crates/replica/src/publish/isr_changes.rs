@@ -9,9 +9,11 @@ use crate::ReplicaManager;
 use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
-    /// Call it before the leaders learn of the change, while they still know why it happened.
+    /// Counts and logs ISR changes. Call it before the leaders apply the delta, while they still know why a
+    /// follower left.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
-        let (core, me) = (&self.inner.core, self.inner.core.me());
+        let core = &self.inner.core;
+        let me = self.inner.core.me();
         // A large change takes a broker out of ISRs in several entries, and changes its state last.
         for broker in delta.brokers.iter().copied().filter(|broker| earlier.is_active(*broker)) {
             if let Some(cause) = cause_in_metadata(broker, earlier, image) {

@@ -28,7 +28,8 @@ impl ReplicaManager {
     pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
         let mut lost = self.inner.absent.files_lost.lock();
         lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
-        let (image, me) = (self.inner.core.image(), self.inner.core.me());
+        let image = self.inner.core.image();
+        let me = self.inner.core.me();
         let relied_on = |at: &TopicIdPartition| {
             let deleted = image.deleted_partition(*at).filter(|state| state.holders().contains(&me));
             let live = image.partition(*at).filter(|state| relies_on_old_files(&image, *at, state, me));
@@ -44,7 +45,7 @@ impl ReplicaManager {
         self.inner.directories.iter().any(|directory| directory.kept.has(at))
     }
 
-    /// Ends replicas. The journals keep their records until the returned pins are dropped.
+    /// Closes replicas. The journals keep their records until the returned pins are dropped.
     pub(crate) fn end_and_pin_journals(
         &self,
         replicas: impl Iterator<Item = TopicIdPartition>,
@@ -53,21 +54,23 @@ impl ReplicaManager {
         (self.end(replicas.inspect(|at| self.inner.absent.forget(*at))), pins)
     }
 
-    /// Closes replicas and renames their folders. Those whose files cannot be completed for lack of
-    /// space or file descriptors are deleted.
+    /// Closes replicas and renames their directories, so that the topics can be undeleted. Replicas whose
+    /// files cannot be completed for lack of space or file descriptors are deleted.
     pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let mut replicas = replicas.peekable();
         if replicas.peek().is_none() {
             return;
         }
-        let (core, (ended, _pins)) = (&self.inner.core, self.end_and_pin_journals(replicas));
+        let core = &self.inner.core;
+        let (ended, _pins) = self.end_and_pin_journals(replicas);
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
         });
-        // The folders in a failed directory keep their names until the next start.
+        // Replicas in a failed log directory keep their names until the next startup.
         for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
             let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
-            let (mut whole, mut incomplete) = (Vec::new(), Vec::new());
+            let mut whole = Vec::new();
+            let mut incomplete = Vec::new();
             for (replica, closed) in
                 here.chunks(directory.flushed_together_max()).flat_map(|some| close(directory, some))
             {
@@ -108,39 +111,54 @@ impl ReplicaManager {
                 continue;
             }
             revived.into_iter().for_each(|(name, kept)| self.reopen(directory, name, &kept, image));
-            // The files lost the replicas' lines, even if their offsets are those of the last checkpoint.
+            // The checkpoint files no longer list these replicas, so they are rewritten even if no offset has changed.
             *directory.checkpointed.lock() = None;
             directory.queue_checkpoint(core);
         }
     }
 
-    /// Takes a replica from those that a directory keeps, if it is wanted and its path is free.
+    /// Removes a replica from the directory's kept replicas, if the image assigns it to this broker and its
+    /// path is free.
     fn take_kept(
         &self,
         directory: &Arc<Directory>,
         at: TopicIdPartition,
         image: &CurrentImage,
     ) -> Option<(TopicPartition, KeptPartition)> {
-        let topic = image.topic(at.topic_id).filter(|_| directory.kept.has(at) && self.partition(at).is_none())?;
-        topic.partition(at.partition).filter(|state| state.has_replica(self.inner.core.me()))?;
-        let (files, name) = (&directory.files, TopicPartition { topic: topic.name.clone(), partition: at.partition });
+        let topic = image.topic(at.topic_id)?;
+        if !directory.kept.has(at) || self.partition(at).is_some() {
+            return None;
+        }
+        if !topic.partition(at.partition)?.has_replica(self.inner.core.me()) {
+            return None;
+        }
+        let files = &directory.files;
+        let name = TopicPartition { topic: topic.name.clone(), partition: at.partition };
         let exists = |path| files.file_system().exists(path).unwrap_or(true);
         let path = files.partition_path(&name.topic, name.partition);
-        // What `free_path` leaves is a folder without a topic id.
-        let is_free = self.free_path(directory, &path, at)
-            && (!exists(&path) || directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)));
-        let kept = is_free.then(|| directory.kept.take(at))??;
-        // Somebody may have removed the folder by hand.
+        if !self.free_path(directory, &path, at) {
+            return None;
+        }
+        // `free_path` does not rename a directory that has no topic id, so that is done here.
+        if exists(&path) && !directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)) {
+            return None;
+        }
+        let kept = directory.kept.take(at)?;
+        // An operator may have removed the directory.
         exists(&files.kept_path(&kept)).then_some((name, kept))
     }
 
     fn reopen(&self, directory: &Arc<Directory>, name: TopicPartition, kept: &KeptPartition, image: &CurrentImage) {
-        let (core, at) = (&self.inner.core, kept.at);
+        let core = &self.inner.core;
+        let at = kept.at;
         let settings = image.settings(at.topic_id, &core.config);
-        let (fs, path) = (directory.files.file_system(), directory.files.partition_path(&name.topic, name.partition));
+        let fs = directory.files.file_system();
+        let path = directory.files.partition_path(&name.topic, name.partition);
         let open = || {
             directory.files.journal().forget(at, Offset::MAX)?;
-            let (config, end, now) = (settings.log.clone(), kept.log_end_offset, core.wall_time());
+            let config = settings.log.clone();
+            let end = kept.log_end_offset;
+            let now = core.wall_time();
             let (mut log, _) = Log::open(Arc::clone(fs), path.clone(), at.topic_id, config, true, end, now)?;
             log.advance_log_start_offset(kept.log_start_offset, now)?;
             Ok(log)
@@ -150,7 +168,9 @@ impl ReplicaManager {
                 if (log.log_start_offset(), log.log_end_offset()) == (kept.log_start_offset, kept.log_end_offset) =>
             {
                 self.inner.memory.grant(&mut log);
-                let (core, directory, high_watermark) = (Arc::clone(core), Arc::clone(directory), kept.high_watermark);
+                let core = Arc::clone(core);
+                let directory = Arc::clone(directory);
+                let high_watermark = kept.high_watermark;
                 let partition = Partition::new(core, at, name.topic, directory, log, high_watermark, settings);
                 self.inner.partitions.write().insert(at, partition);
                 return;
@@ -163,8 +183,8 @@ impl ReplicaManager {
         directory.set_strays_aside(core, &[path]);
     }
 
-    /// Compares what is kept of one topic, or of all, with an image that has this broker's
-    /// registration: gives up what cannot come back, and notes what should be here and is not.
+    /// Reconciles the kept replicas of one topic, or of all topics, with the image. Deletes those that can no
+    /// longer be undeleted, and records as lost those that the metadata expects but that are missing.
     pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {

@@ -66,7 +66,8 @@ impl ReplicaManager {
     }
 
     fn apply(&self, publishing: &mut PublishState, delta: &MetadataDelta, image: &Arc<CurrentImage>) {
-        let (before, me) = (self.inner.core.image(), self.inner.core.me());
+        let before = self.inner.core.image();
+        let me = self.inner.core.me();
         self.inner.core.set_image(image);
         publishing.shared.update(delta, me);
         self.report_isr_changes(delta, &before, image);
@@ -84,8 +85,8 @@ impl ReplicaManager {
         }
         self.reconfigure(delta, &before, image, &mut affected);
         self.inspect_disks_once(publishing, image);
-        // Creating thousands of replicas takes longer than a session. One that does not exist leads
-        // nothing, so the controller's answers count before that.
+        // Creating thousands of replicas takes longer than a session. A replica that does not exist cannot be
+        // a stale leader, so the metadata is marked as applied before new replicas are created.
         let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
@@ -130,7 +131,8 @@ impl ReplicaManager {
     fn inspect_disks_once(&self, publishing: &mut PublishState, image: &CurrentImage) {
         if !publishing.disks_inspected {
             publishing.disks_inspected = true;
-            let (at_start, me) = (!std::mem::replace(&mut publishing.was_ever_registered, true), self.inner.core.me());
+            let at_start = !std::mem::replace(&mut publishing.was_ever_registered, true);
+            let me = self.inner.core.me();
             if at_start {
                 self.begin_generations(image);
                 self.resolve_copies(image);

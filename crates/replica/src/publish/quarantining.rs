@@ -8,20 +8,22 @@ use raftsman_log::{LogOpening, PreviousShutdown};
 use raftsman_metadata::{PartitionImage, RecoveryState};
 use raftsman_types::{TopicIdPartition, TopicPartition};
 
+use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
-use crate::{ReplicaManager, ReplicaRole};
 
 impl ReplicaManager {
     /// Moves a closed replica's directory into quarantine. Returns whether its path is free.
     pub(super) fn quarantine_replica(
         &self,
         directory: &Arc<Directory>,
-        (at, topic): (TopicIdPartition, &Arc<str>),
+        at: TopicIdPartition,
+        topic: &Arc<str>,
         path: &Path,
     ) -> bool {
-        let (core, files) = (&self.inner.core, &directory.files);
+        let core = &self.inner.core;
+        let files = &directory.files;
         let entry = (at, topic, QuarantineKind::Corrupt);
         let moved =
             directory.quarantine.add(files, entry, core.wall_time(), |_, it| files.quarantine_replica(path, it));
@@ -41,10 +43,13 @@ impl ReplicaManager {
         let core = &self.inner.core;
         let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
         // A simulation runs no repairs.
-        let is_elected = is_elected && self.inner.drivers.has_threads();
+        if !is_elected || !self.inner.drivers.has_threads() {
+            return None;
+        }
         let mut corrupt = self.inner.corrupt.lock();
-        let replica = corrupt.get(&at).filter(|replica| is_elected && !replica.is_intact)?;
-        let (directory, settings) = (Arc::clone(&replica.directory), image.settings(at.topic_id, &core.config));
+        let replica = corrupt.get(&at).filter(|replica| !replica.is_intact)?;
+        let directory = Arc::clone(&replica.directory);
+        let settings = image.settings(at.topic_id, &core.config);
         let opening = LogOpening {
             fs: Arc::clone(directory.files.file_system()),
             directory: replica.path.clone(),
@@ -69,21 +74,18 @@ impl ReplicaManager {
     /// Replaces a withdrawn follower that has left the ISR, or lets it follow again. Returns whether
     /// it was replaced. Blocks.
     pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
-        let (publishing, at) = (self.inner.publishing.lock(), replica.at);
+        let publishing = self.inner.publishing.lock();
+        let at = replica.at;
         replica.end_withdrawal();
         let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return false };
-        let is_replaced = has_left_isr
-            && self.partition(at).is_some_and(|present| Arc::ptr_eq(&present, replica))
-            && !replica.directory().is_offline()
-            && replica.snapshot().role == ReplicaRole::Idle
-            && replica.is_replaceable();
+        let is_replaced = has_left_isr && self.is_ready_for_replacement(replica);
         if is_replaced {
-            // The journal is not replayed into quarantined files.
+            // The journal is not replayed into quarantined files, so they are synced first.
             replica.sync_files();
             self.end([at].into_iter());
             let findings = &self.inner.core.findings;
             findings.of_partition(at).into_iter().for_each(|key| findings.remove(key));
-            self.quarantine_replica(replica.directory(), (at, &replica.topic), &replica.path());
+            self.quarantine_replica(replica.directory(), at, &replica.topic, &replica.path());
         }
         self.apply_states(&[at].into(), &image);
         is_replaced

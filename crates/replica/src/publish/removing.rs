@@ -21,7 +21,7 @@ const NEWER_THAN_METADATA: &str = "they are assigned to other brokers, but the m
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
         let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
-        // A partition that the image still has came back under another name.
+        // A partition that the image still has was undeleted under another name.
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
         self.keep(deleted().map(|change| change.at).filter(may_return), image);
         self.delete(deleted().map(|change| change.at), "their topics were deleted");
@@ -46,7 +46,7 @@ impl ReplicaManager {
         }
     }
 
-    /// What suspends deletion on this broker.
+    /// The guard that can suspend deletion on this broker.
     pub fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         self.inner.core.config.deletion_guard.as_deref()
     }
@@ -58,9 +58,12 @@ impl ReplicaManager {
     /// Renames the replicas that were retained while the metadata was outdated. Any of them may be the
     /// only copy, even if its partition has a leader: an unclean election can choose an empty one. Blocks.
     pub fn set_retained_aside(&self) {
-        let (publishing, core) = (self.inner.publishing.lock(), &self.inner.core);
-        let image = core.current_image().filter(|_| !publishing.stopped && !self.is_metadata_outdated());
-        let Some(image) = image else { return };
+        let publishing = self.inner.publishing.lock();
+        let core = &self.inner.core;
+        let Some(image) = core.current_image() else { return };
+        if publishing.stopped || self.is_metadata_outdated() {
+            return;
+        }
         let is_moved = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| !state.has_replica(core.me()));
         self.set_aside(self.partitions().into_iter().filter(is_moved).collect(), NEWER_THAN_METADATA);
         self.inner.corrupt.lock().retain(|at, replica| {
@@ -73,13 +76,15 @@ impl ReplicaManager {
     /// Describes evidence in the logs that this image is older than they are. Call it before the
     /// first image is published.
     pub fn find_newer_log(&self, image: &MetadataImage) -> Option<String> {
-        let (stopped_in, me) = (self.inner.clean_shutdown_epoch, self.inner.core.me());
+        let stopped_in = self.inner.clean_shutdown_epoch;
+        let me = self.inner.core.me();
         // Kafka's broker epochs are not comparable with ours.
         if image.origin.is_none() && image.broker_epoch(me).is_some_and(|epoch| stopped_in >= epoch) {
             return Some(format!("it last stopped in broker epoch {stopped_in}, which the metadata had not reached"));
         }
         self.inner.replicas().iter().find_map(|replica| {
-            let (epoch, state) = (replica.log_end().last_epoch, image.partition(replica.at)?);
+            let epoch = replica.log_end().last_epoch;
+            let state = image.partition(replica.at)?;
             // A mirrored or restored log can have the epochs of another cluster.
             let is_copied = image.mirrors.contains_key(&replica.at.topic_id)
                 || image.remote_logs.get(&replica.at).is_some_and(|log| log.last_epoch >= epoch);
@@ -115,31 +120,37 @@ impl ReplicaManager {
         }
         let publishing = self.inner.publishing.lock();
         let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) else { return };
-        // The metadata may have given them another role meanwhile.
-        let is_unchanged = |replica: &&Arc<Partition>| {
-            self.partition(replica.at).is_some_and(|present| Arc::ptr_eq(&present, replica))
-                && !replica.directory().is_offline()
-                && replica.snapshot().role == ReplicaRole::Idle
-                && replica.is_replaceable()
-        };
+        // The metadata may have given these replicas another role meanwhile.
+        let is_unchanged = |replica: &&Arc<Partition>| self.is_ready_for_replacement(replica);
         let reason = "their leaders have none of their records, as after an unclean election of an empty replica";
         self.set_aside(diverged.iter().filter(is_unchanged).map(|replica| replica.at).collect(), reason);
         self.apply_states(&diverged.iter().map(|replica| replica.at).collect(), &image);
     }
 
+    /// Whether the replica is still this broker's current one, is online and idle, and is not needed by the metadata.
+    pub(super) fn is_ready_for_replacement(&self, replica: &Arc<Partition>) -> bool {
+        self.partition(replica.at).is_some_and(|present| Arc::ptr_eq(&present, replica))
+            && !replica.directory().is_offline()
+            && replica.snapshot().role == ReplicaRole::Idle
+            && replica.is_replaceable()
+    }
+
     /// Whether the image assigns a replica to other brokers, but may be older than that replica.
     fn may_be_last_copy(&self, at: TopicIdPartition, image: &CurrentImage) -> bool {
         let core = &self.inner.core;
-        let moved = image.partition(at).filter(|state| !state.has_replica(core.me()));
-        moved.zip(self.partition(at)).is_some_and(|(state, replica)| {
-            self.inner.clean_shutdown_epoch >= core.broker_epoch() || replica.log_end().last_epoch > state.leader_epoch
-        })
+        let Some(state) = image.partition(at) else { return false };
+        if state.has_replica(core.me()) {
+            return false;
+        }
+        let Some(replica) = self.partition(at) else { return false };
+        self.inner.clean_shutdown_epoch >= core.broker_epoch() || replica.log_end().last_epoch > state.leader_epoch
     }
 
     fn set_aside(&self, strays: Vec<TopicIdPartition>, reason: &'static str) -> bool {
-        // Their files are kept, and the journal is not replayed into them.
+        // The strays are synced first, because their files are kept and the journal is not replayed into them.
         strays.iter().filter_map(|at| self.partition(*at)).for_each(|stray| stray.sync_files());
-        let (core, ended) = (&self.inner.core, self.end(strays.into_iter()));
+        let core = &self.inner.core;
+        let ended = self.end(strays.into_iter());
         let mut are_free = true;
         for (directory, paths) in grouped(&ended, |_| ()).into_values() {
             are_free &= directory.set_aside(core, &paths, reason);
@@ -159,10 +170,10 @@ impl ReplicaManager {
         replicas.filter_map(end).collect()
     }
 
-    /// Removes replicas that this broker should not have: their topics were deleted while it was
-    /// away, or they were moved to other brokers. Only an image with this broker's registration is
-    /// certain to contain every topic that was ever here. If a topic is in no image, its id may
-    /// have been damaged on the disk. Such a replica is renamed and kept, as in Kafka.
+    /// Removes replicas that this broker should not have: their topics were deleted while it was down, or
+    /// they were moved to other brokers. Only an image with this broker's registration is certain to contain
+    /// every topic that was ever here. If a topic is in no image, its id may have been corrupted on the disk.
+    /// Such a replica is renamed and kept, as in Kafka.
     pub(super) fn remove_strays(&self, image: &CurrentImage) {
         let core = &self.inner.core;
         let is_renamed = |at: &TopicIdPartition| {

@@ -24,7 +24,7 @@ pub(super) struct Attempt<'a> {
     pub manager: &'a ReplicaManager,
     pub key: SegmentKey,
     pub repair: Option<SharedRepair>,
-    /// The offsets that an operator gives up if no copy of them is intact.
+    /// The offsets that an operator allows to be skipped if no copy of them is intact.
     pub may_skip: Option<Range<Offset>>,
 }
 
@@ -35,7 +35,7 @@ struct Target {
     repair: SharedRepair,
 }
 
-/// What the other copies have shown.
+/// The result of asking the other replicas and object storage for the missing records.
 #[derive(Default)]
 struct Sources {
     /// The replicas that know of no corruption in their own logs.
@@ -50,7 +50,7 @@ fn waiting(reason: &str) -> Obstacle {
 }
 
 impl Attempt<'_> {
-    /// Succeeds if the finding is resolved, and returns the offsets that were skipped for that.
+    /// Succeeds if the reported corruption is resolved. Returns the offsets that had to be skipped.
     pub async fn run(&mut self) -> Result<Vec<Range<Offset>>, Obstacle> {
         let Some(target) = self.examine().await? else { return Ok(Vec::new()) };
         let sources = self.fetch(&target).await?;
@@ -71,7 +71,8 @@ impl Attempt<'_> {
         }
         let skipped = if missing.is_empty() { missing } else { self.give_up(&target, sources).await? };
         self.swap(&target).await?;
-        let (findings, name) = (&self.manager.inner.core.findings, target.partition.name());
+        let findings = &self.manager.inner.core.findings;
+        let name = target.partition.name();
         if skipped.is_empty() {
             tracing::info!(partition = %name, "repaired the segment that begins at offset {}", self.key.1);
             self.record_repair(&target.partition);
@@ -86,9 +87,11 @@ impl Attempt<'_> {
 
     /// Reads the segment, unless an earlier attempt has. `None` if there is nothing to repair.
     async fn examine(&mut self) -> Result<Option<Target>, Obstacle> {
-        let (core, (at, offset)) = (&self.manager.inner.core, self.key);
+        let core = &self.manager.inner.core;
+        let (at, offset) = self.key;
         let Some(partition) = self.manager.inner.partitions.read().get(&at).cloned() else { return Ok(None) };
-        let (replica, earlier) = (Arc::clone(&partition), self.repair.clone());
+        let replica = Arc::clone(&partition);
+        let earlier = self.repair.clone();
         let located = blocking(move || {
             let has_settings = replica.snapshot().leader_epoch != LeaderEpoch::NONE;
             replica.with_open_log(|log| {
@@ -122,7 +125,8 @@ impl Attempt<'_> {
 
     /// Takes a directory offline that keeps corrupting data, provided that another replica can lead.
     fn fail_worn_directory(&self, partition: &Partition, state: &PartitionImage) -> bool {
-        let (core, directory) = (&self.manager.inner.core, partition.directory());
+        let core = &self.manager.inner.core;
+        let directory = partition.directory();
         let repairs = core.findings.repairs_within_day(directory.id, core.now());
         let setting = node::LOG_REPAIR_MAX_SEGMENTS_PER_DAY;
         let is_worn = setting.value_in(&core.config.file).is_some_and(|limit| repairs >= limit.unsigned_abs() as usize)
@@ -136,10 +140,12 @@ impl Attempt<'_> {
         is_worn
     }
 
-    /// Asks the other replicas, and then the object storage, for the missing offsets. A leader hands
-    /// over to the first in-sync replica that is intact.
+    /// Asks the other replicas, and then the object storage, for the missing offsets. A leader transfers its
+    /// leadership to the first in-sync replica that is intact.
     async fn fetch(&mut self, target: &Target) -> Result<Sources, Obstacle> {
-        let (core, state, mut sources) = (&self.manager.inner.core, &target.state, Sources::default());
+        let core = &self.manager.inner.core;
+        let state = &target.state;
+        let mut sources = Sources::default();
         let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
         others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
@@ -194,7 +200,8 @@ impl Attempt<'_> {
         let Some(copy) = copy.filter(|copy| copy.offsets.end > range.start) else { return Ok(None) };
         self.manager.inner.core.findings.fetched_bytes.fetch_add(copy.batches.len() as u64, Ordering::Relaxed);
         let rest = copy.offsets.end..range.end;
-        let (directory, size) = (Arc::clone(target.partition.directory()), copy.batches.len() as u64);
+        let directory = Arc::clone(target.partition.directory());
+        let size = copy.batches.len() as u64;
         let fill = move |repair: &mut SegmentRepair| {
             directory.fits_above_reserve(size).then(|| repair.fill(&copy)).transpose()
         };
@@ -218,7 +225,8 @@ impl Attempt<'_> {
         self.repair = None;
         let partition = Arc::clone(&target.partition);
         let skip = move |repair: &mut SegmentRepair| {
-            let (directory, now) = (partition.directory(), core.wall_time());
+            let directory = partition.directory();
+            let now = core.wall_time();
             let entry = (partition.at, &partition.topic, QuarantineKind::Skipped);
             directory.quarantine.add(&directory.files, entry, now, |path, _| repair.copy_corrupt_bytes(path))?;
             core.findings.wake.notify_one();
@@ -228,8 +236,10 @@ impl Attempt<'_> {
     }
 
     async fn swap(&mut self, target: &Target) -> Result<(), Obstacle> {
-        let (partition, repair) = (Arc::clone(&target.partition), Arc::clone(&target.repair));
-        let (core, size) = (Arc::clone(&self.manager.inner.core), repair.lock().size());
+        let partition = Arc::clone(&target.partition);
+        let repair = Arc::clone(&target.repair);
+        let core = Arc::clone(&self.manager.inner.core);
+        let size = repair.lock().size();
         let swapped = blocking(move || {
             if !partition.directory().fits_above_reserve(size) {
                 return Ok(None);
@@ -253,18 +263,20 @@ impl Attempt<'_> {
         blocking(move || work(&mut repair.lock())).await.map_err(|error| self.failed(&target.partition, &error.into()))
     }
 
-    /// The next attempt starts from the beginning. The directory goes offline if its disk has failed.
+    /// Handles an I/O error. The next attempt starts from the beginning. The directory goes offline if its
+    /// disk has failed.
     fn failed(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
         self.repair = None;
         // Retention, compaction or a truncation may have changed the files meanwhile.
         let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_corruption());
-        let (core, directory) = (&self.manager.inner.core, partition.directory());
+        let core = &self.manager.inner.core;
+        let directory = partition.directory();
         let is_gone = |log: &Log| directory.files.file_system().exists(log.directory()).is_ok_and(|exists| !exists);
         let is_offline = partition.with_open_log(|log| log.offline_error().is_some() || is_gone(log)) == Some(true);
         if is_offline || !may_be_race {
             directory.log_failed(core, error);
         } else if matches!(error, LogError::Storage(error) if error.is_corruption()) {
-            // A disk that does not return what was written must reach the limit, too.
+            // Corruption during a repair also counts towards the daily repair limit, which takes a bad disk offline.
             core.findings.record_repair(directory.id, core.now());
             if let Some(state) = core.image().partition(partition.at) {
                 self.fail_worn_directory(partition, state);
@@ -284,7 +296,7 @@ impl Attempt<'_> {
 fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
     let Some(mut repair) = partition.begin_repair(base_offset)? else { return Ok(None) };
     if repair.scan()? {
-        // Otherwise the scan may have read another file, or none.
+        // If the segment has changed meanwhile, the scan may have read another file, or none.
         let is_current = partition.with_open_log(|log| log.update_repair(&mut repair)) == Some(true);
         let changed = || StorageError {
             operation: "examine",

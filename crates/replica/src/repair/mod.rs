@@ -27,7 +27,7 @@ use crate::partition::core::Core;
 /// The interval between checks of a quarantine that is not empty.
 const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What a request to skip corrupt records has done.
+/// The result of a request to skip corrupt records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SkipOutcome {
     pub skipped: Vec<Range<Offset>>,
@@ -74,9 +74,10 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 }
 
 impl ReplicaManager {
-    /// The open findings and the quarantine. Never blocks on a disk.
+    /// The unresolved corruption and the quarantined files. Never blocks on a disk.
     pub fn repair_status(&self) -> RepairStatus {
-        let (state, image) = (&self.inner.core.findings, self.inner.core.image());
+        let state = &self.inner.core.findings;
+        let image = self.inner.core.image();
         let mut findings = state.describe();
         findings.extend(self.describe_corrupt_objects());
         findings.extend(self.inner.corrupt.lock().iter().filter_map(|(at, replica)| {
@@ -99,8 +100,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Tries once more to repair a replica, and gives up the records within `offsets` that have no
-    /// intact copy. Intact records are never skipped.
+    /// Tries once more to repair a replica, and skips the records within `offsets` that have no intact copy.
+    /// Intact records are never skipped.
     pub fn skip_corrupt(&self, at: TopicIdPartition, offsets: Range<Offset>) -> crate::BoxFuture<'_, SkipOutcome> {
         Box::pin(async move {
             let findings = &self.inner.core.findings;
@@ -122,7 +123,7 @@ impl ReplicaManager {
     async fn attempt_repair(&self, key: SegmentKey, may_skip: Option<Range<Offset>>) -> Vec<Range<Offset>> {
         let findings = &self.inner.core.findings;
         let mut repairs = findings.repairs.lock().await;
-        // A replica that was copied again leaves the repairs of its other segments behind.
+        // Drops the unfinished repairs of replicas that have since been copied again from their leaders.
         repairs.retain(|(at, _), _| findings.has_any(*at));
         let mut attempt = Attempt { manager: self, key, repair: repairs.remove(&key), may_skip };
         let obstacle = match attempt.run().await {

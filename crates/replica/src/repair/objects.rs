@@ -15,7 +15,8 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 
-/// Runs beside the repair of segments, which an object storage outage must not delay.
+/// Repairs objects as they become due. Runs independently of segment repair, which an object storage outage
+/// must not delay.
 pub(super) async fn drive(core: &Core, inner: &Weak<Replicas>) {
     let findings = &core.object_findings;
     loop {
@@ -43,7 +44,8 @@ impl ReplicaManager {
         findings
     }
 
-    /// Also examines the first of the offsets, because a new leader may have no finding yet.
+    /// Repairs a partition's corrupt objects, and skips unrecoverable records within `offsets`. Also examines
+    /// the object at `offsets.start`, because a new leader may not know of the corruption yet.
     pub(super) async fn skip_corrupt_objects(&self, at: TopicIdPartition, offsets: &Range<Offset>) -> SkipOutcome {
         let mut outcome = SkipOutcome::default();
         let known = self.inner.core.object_findings.of_partition(at);

@@ -20,7 +20,7 @@ use crate::{FetchError, ReplicaManager};
 /// The size of a response, apart from its last batch.
 pub(super) const PAGE_BYTES: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The other broker may have to read a whole segment.
+/// The timeout is long because the other broker may have to read a whole segment.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct RangeResponse {
@@ -66,7 +66,8 @@ impl Peer<'_> {
         if let Some(client) = &self.client {
             return Ok(client.clone());
         }
-        let (image, config) = (self.core.image(), &self.core.config);
+        let image = self.core.image();
+        let config = &self.core.config;
         let address = address_of(&image, self.id).filter(|_| image.is_active(self.id)).ok_or("it is not running")?;
         let failed =
             |error: tonic::transport::Error| format!("it is unreachable: {}", raftsman_net::root_cause(&error));
@@ -86,7 +87,8 @@ impl ReplicaManager {
             return Err(Status::failed_precondition("its address belongs to another node"));
         }
         let id = id_from_bytes("topic_id", &request.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;
-        let (manager, at) = (self.clone(), TopicIdPartition { topic_id: TopicId(id), partition: request.partition });
+        let manager = self.clone();
+        let at = TopicIdPartition { topic_id: TopicId(id), partition: request.partition };
         let read = blocking(move || manager.read_range(at, request.start_offset..request.end_offset)).await;
         let RangeResponse { copy, is_intact } = read.map_err(Status::unavailable)?;
         let CopiedRange { offsets, batches } =

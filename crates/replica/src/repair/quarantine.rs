@@ -39,11 +39,12 @@ impl ReplicaManager {
         self.quarantined().map(describe).collect()
     }
 
-    /// Removes what has expired, and marks what may give way on a full disk. Blocks on the disks.
+    /// Removes expired entries, and marks those that may be deleted when the disk is full. Blocks on the disks.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {
-            let (fs, path) = (directory.files.file_system(), directory.files.quarantine_path(&entry.files));
+            let fs = directory.files.file_system();
+            let path = directory.files.quarantine_path(&entry.files);
             let is_corrupt_replica = entry.files.kind == QuarantineKind::Corrupt;
             let is_needed = is_corrupt_replica && self.awaits_copy(entry.files.at);
             let has_expired =
@@ -66,7 +67,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether this broker should have a replica that is in sync and intact, but has not.
+    /// Whether this broker is assigned the partition, but has no intact, in-sync replica yet. True without
+    /// current metadata.
     fn awaits_copy(&self, at: TopicIdPartition) -> bool {
         let core = &self.inner.core;
         let Some(image) = core.current_image() else { return true };

@@ -1,4 +1,4 @@
-//! What a corrupt replica asks of the controller: a leader hands over, and a follower whose log
+//! What a corrupt replica asks of the controller: a leader transfers its leadership, and a follower whose log
 //! cannot take the leader's batches leaves the ISR to be copied again.
 
 use std::sync::Arc;
@@ -41,7 +41,9 @@ impl ReplicaManager {
             true => self.rely_on(partition, state, leader).await,
             false => Err("it leads the partition".to_owned()),
         };
-        let (manager, replica, has_left_isr) = (self.clone(), Arc::clone(partition), outcome.is_ok());
+        let manager = self.clone();
+        let replica = Arc::clone(partition);
+        let has_left_isr = outcome.is_ok();
         if blocking(move || manager.end_withdrawal(&replica, has_left_isr)).await {
             return Ok(());
         }
@@ -52,7 +54,8 @@ impl ReplicaManager {
     /// Tells the controller that this replica is corrupt and another one is not. Returns when the
     /// metadata has the resulting leader epoch.
     async fn rely_on(&self, partition: &Partition, state: &PartitionImage, intact: BrokerId) -> Result<(), String> {
-        let (core, at) = (&self.inner.core, partition.at);
+        let core = &self.inner.core;
+        let at = partition.at;
         let change = IsrChange {
             at,
             leader_epoch: state.leader_epoch,

@@ -3,7 +3,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::transactions::TransactionalBatch;
 
-/// When a produce request is answered (Kafka's `acks`).
+/// When a produce request gets its response (Kafka's `acks`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acks {
     /// Without waiting (0).
@@ -18,9 +18,9 @@ pub enum Acks {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppendOrigin {
     Client,
-    /// A produce request behind an earlier batch of the same producer that was refused and will be
-    /// sent again: see [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log
-    /// has the batch before it.
+    /// A produce request behind an earlier batch of the same producer that was rejected and will be sent
+    /// again: see [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log has the batch
+    /// before it.
     ClientAfterRejection,
     /// A client whose batch is part of a transaction.
     Transaction(TransactionalBatch),
@@ -31,7 +31,7 @@ pub enum AppendOrigin {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
-    /// The offset of the first record. For a repeated batch, that of its first copy.
+    /// The offset of the first record. For a duplicate batch, that of its first copy.
     pub base_offset: Offset,
     /// The offset of the last record. Pass it to [`committed`](crate::ReplicaManager::committed).
     pub last_offset: Offset,

@@ -6,19 +6,19 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 /// Which records a consumer may read (KIP-98).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Isolation {
-    /// Those below the high watermark.
+    /// Records below the high watermark.
     #[default]
     ReadUncommitted,
-    /// Those below the last stable offset.
+    /// Records below the last stable offset.
     ReadCommitted,
 }
 
 /// Who asks for offsets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetReader {
-    /// A consumer. Only the leader answers, with offsets that the consumer may read.
+    /// A consumer. Only the leader responds, with offsets that the consumer may read.
     Consumer(Isolation),
-    /// A tool that compares replicas. Each replica answers for its own log, up to the log end.
+    /// A tool that compares replicas. Each replica responds for its own log, up to the log end.
     Debugger,
 }
 
@@ -46,7 +46,7 @@ pub struct FetchRead {
     /// Whether to return one batch even if it is larger than `max_bytes` (KIP-74).
     pub at_least_one: bool,
     pub isolation: Isolation,
-    /// Whether an in-sync follower may answer, too (KIP-392).
+    /// Whether an in-sync follower may serve the fetch, too (KIP-392).
     pub allows_follower: bool,
 }
 
@@ -67,11 +67,11 @@ pub struct Fetched {
     /// Set instead of records if the client's log has diverged: the last epoch that both logs have,
     /// and its end offset in this one.
     pub diverging: Option<(LeaderEpoch, Offset)>,
-    /// Set instead of records that are being loaded from the bucket. The partition's readers are
-    /// woken when they have arrived.
+    /// Set instead of records that are being loaded from object storage. The partition's readers are woken
+    /// when they have arrived.
     pub is_pending: bool,
-    /// Whether the records are from the bucket. Such a read ends with its block, so waiting adds
-    /// nothing to it.
+    /// Whether the records are from object storage. A remote read ends at a block boundary, so waiting would
+    /// not return more bytes.
     pub is_remote: bool,
     /// The size of the first batch of a local read, if that batch exceeds `max_bytes` and was not read.
     pub oversized_bytes: Option<usize>,
@@ -108,7 +108,7 @@ pub enum FetchError {
     #[error("the offset is outside the log, which starts at {start} and ends at {end}")]
     OffsetOutOfRange {
         start: Offset,
-        /// The offset after its last record.
+        /// The log end offset.
         end: Offset,
     },
     /// The high watermark of a new leader has not reached the start of its epoch, so the
@@ -127,7 +127,7 @@ pub enum FetchError {
     /// The log directory has failed. The broker's log has the error.
     #[error("the partition's log directory is offline")]
     Storage,
-    /// The broker's log has the error.
+    /// An object storage read has failed. The broker's log has the error.
     #[error("the records cannot be read from object storage now: retry")]
     Bucket,
     #[error("the request to object storage timed out")]
@@ -157,7 +157,7 @@ impl FetchError {
     }
 }
 
-/// The answer to ListOffsets; all fields are -1 if there is no such record.
+/// The result of ListOffsets; all fields are -1 if there is no such record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListedOffset {
     pub offset: Offset,
@@ -183,7 +183,7 @@ pub struct PartitionState {
     pub leader_epoch: LeaderEpoch,
     pub high_watermark: Offset,
     pub log_end_offset: Offset,
-    /// Everything below is on the disk.
+    /// Records below this offset are synced to disk.
     pub flushed_offset: Offset,
     pub log_start_offset: Offset,
     /// The number of in-sync replicas as the leader knows them; 0 if this replica does not lead.

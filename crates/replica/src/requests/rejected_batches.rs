@@ -4,31 +4,26 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use raftsman_records::BatchHeader;
 use raftsman_types::{ErrorCode, ProducerEpoch};
 
-/// The most partitions remembered for one connection. If more are refused, the oldest refusal is
-/// forgotten.
+/// The most partitions remembered for one connection. Beyond that, the oldest rejection is forgotten.
 const MAX_PARTITIONS: usize = 1024;
-/// A batch that starts this far behind a refused one was not in flight together with it. Clients
-/// keep up to five requests in flight.
+/// A batch that starts more than this many sequence numbers after a rejected batch was not in flight together
+/// with it. Clients keep up to five requests in flight.
 const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 
-/// The batches of idempotent producers that were refused on one connection with an error that
-/// clients retry.
+/// The batches of idempotent producers that were rejected on one connection with an error that clients retry.
 ///
-/// Clients keep several batches of a partition in flight. Suppose the first is refused because this
-/// broker does not lead yet, and the next one arrives after it has become leader. The next batch
-/// then leaves a gap in the sequence numbers. The answer must not be OUT_OF_ORDER_SEQUENCE_NUMBER:
-/// librdkafka would start a new producer epoch and renumber the unacknowledged records of all
-/// partitions. Some of them are already in a log, and no broker could recognize their duplicates.
-/// So batches that were in flight behind a refused one are refused with the same error until the
-/// client starts again.
+/// Clients keep several batches of a partition in flight. Suppose the first is rejected because this broker
+/// does not lead yet, and the next one arrives after it has become leader. The next batch then leaves a gap
+/// in the sequence numbers. The error must not be OUT_OF_ORDER_SEQUENCE_NUMBER: librdkafka would start a new
+/// producer epoch and renumber the unacknowledged records of all partitions. Some of them are already in a
+/// log, and no broker could recognize their duplicates. So batches that were in flight behind a rejected one
+/// are rejected with the same error until the client retries.
 ///
-/// Sequence numbers in flight increase. A batch whose sequence number does not (the refused batch
-/// again, an earlier one, or 0) shows that the client has started again. So does a new producer
-/// epoch.
+/// Sequence numbers in flight increase. A batch whose sequence number does not (the rejected batch again, an
+/// earlier one, or 0) shows that the client is retrying. So does a new producer epoch.
 #[derive(Debug, Default)]
 pub struct RejectedBatches {
-    /// By a hash of producer and partition. If two have the same hash, a client retries once more
-    /// than necessary.
+    /// Keyed by a hash of producer and partition. A collision only causes one unnecessary retry.
     rejections: HashMap<u64, RejectedBatch>,
     count: u64,
 }
@@ -36,16 +31,16 @@ pub struct RejectedBatches {
 #[derive(Debug, Clone, Copy)]
 struct RejectedBatch {
     producer_epoch: ProducerEpoch,
-    /// The first sequence number of the last refused batch.
+    /// The first sequence number of the last rejected batch.
     sequence: i32,
     error: ErrorCode,
-    /// Increases with each refusal on the connection.
+    /// Increases with each rejection on the connection.
     number: u64,
 }
 
 impl RejectedBatches {
-    /// The error of an earlier refused batch, if this batch was in flight behind it. This batch may
-    /// then be appended only if the log has the batch before it.
+    /// The error of an earlier rejected batch, if this batch was in flight behind it. This batch may then be
+    /// appended only if the log has the batch before it.
     pub fn rejection_before(&mut self, partition: &impl Hash, batch: &BatchHeader) -> Option<ErrorCode> {
         if self.rejections.is_empty() || !batch.has_producer_id() {
             return None;
@@ -72,7 +67,7 @@ impl RejectedBatches {
                 return;
             }
             (Some(error), _) if error.is_retriable() => error,
-            // This batch will not be sent again, but the refused batch before it will.
+            // This batch will not be sent again, but the rejected batch before it will.
             (Some(_), Some(before)) => before.error,
             (Some(_), None) => return,
         };
@@ -100,8 +95,8 @@ impl RejectedBatches {
 }
 
 impl RejectedBatch {
-    /// Whether a batch was sent behind the refused one, before the client knew of the refusal.
-    /// After 2³¹−1, sequence numbers continue with 0.
+    /// Whether a batch was sent behind the rejected one, before the client knew of the rejection. After
+    /// 2³¹−1, sequence numbers continue with 0.
     fn is_before(&self, batch: &BatchHeader) -> bool {
         let distance = batch.base_sequence.wrapping_sub(self.sequence) & i32::MAX;
         batch.producer_epoch == self.producer_epoch && (1..=MAX_IN_FLIGHT_RECORDS).contains(&distance)
@@ -131,8 +126,7 @@ mod tests {
         BatchHeader::parse(&builder.build(0, LeaderEpoch::NONE)).expect("whole")
     }
 
-    /// A batch's epoch and sequence number, the error of a refused batch before it, and its own
-    /// result.
+    /// A batch's epoch and sequence number, the error of a rejected batch before it, and its own result.
     type Step = (i16, i32, Option<ErrorCode>, Option<ErrorCode>);
 
     #[test]

@@ -20,13 +20,13 @@ pub enum TransactionStatus {
     Open,
     /// Only the coordinator can tell. Ask it, then append with this guard.
     Unknown(TransactionGuard),
-    /// The settings ask for no check.
+    /// Transaction verification is disabled.
     Unchecked,
 }
 
-/// The state of a log before the transaction's coordinator was asked. If a marker ends the
-/// transaction between the answer and the append, the append fails: no further marker would follow
-/// it.
+/// The state of a log before the transaction's coordinator was asked. If a marker ends the transaction
+/// between the coordinator's response and the append, the append fails: no further marker would follow the
+/// batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionGuard {
     pub(crate) leader_epoch: LeaderEpoch,

@@ -3,7 +3,7 @@ use crate::{AppendError, DeleteRecordsError, FetchError};
 /// Why a replica is not available.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplicaUnavailable {
-    /// It is on other brokers, or on none.
+    /// The partition is on other brokers, or on none.
     NotHere,
     Offline,
     Deleted,

@@ -8,10 +8,10 @@ use tokio::sync::{Notify, oneshot};
 use crate::AppendError;
 use crate::wakes::{run_soon, wake_soon};
 
-/// The answer to a request that waits for a commit.
+/// The result of a request that waits for a commit.
 pub(crate) type CommitOutcome = Result<(), AppendError>;
 
-/// Requests that wait until the high watermark passes an offset. Each is answered exactly once.
+/// Requests that wait until the high watermark passes an offset. Each is completed exactly once.
 ///
 /// Bounded by the requests under way: a request that stops waiting drops its receiver, and its
 /// entry is removed later.
@@ -29,13 +29,13 @@ impl CommitWaiters {
             self.sweep_at = self.waiting.len() * 2;
         }
         let (sender, receiver) = oneshot::channel();
-        // Offsets usually increase, but a repeated batch waits for an old one.
+        // Offsets usually increase, but a duplicate batch waits for an old offset.
         let position = self.waiting.iter().rposition(|(offset, _)| *offset <= last_offset).map_or(0, |i| i + 1);
         self.waiting.insert(position, (last_offset, sender));
         receiver
     }
 
-    /// Answers the requests that wait for offsets below `high_watermark`.
+    /// Completes the requests that wait for offsets below `high_watermark`.
     pub fn committed(&mut self, high_watermark: Offset) {
         while let Some((offset, _)) = self.waiting.front()
             && *offset < high_watermark
@@ -67,8 +67,7 @@ pub(crate) struct ChangedPartitions {
 impl ChangedPartitions {
     pub fn add(self: &Arc<Self>, partition: u32) {
         if self.partitions.lock().insert(partition) {
-            // A reader that is not waiting keeps the notification and returns at once from its next
-            // wait.
+            // A reader that is not waiting keeps the notification and returns immediately from its next wait.
             wake_soon(self, |changed| changed.signal.notify_one());
         }
     }

@@ -41,8 +41,7 @@ impl Scrubber {
         self.changed.notify_all();
     }
 
-    /// Sleeps, unless the settings are no longer `seen` or become different. Returns false if the
-    /// broker is stopping.
+    /// Sleeps for `duration`, or until the settings differ from `seen`. Returns false if the broker is shutting down.
     pub fn sleep(&self, seen: ScrubSettings, duration: Duration) -> bool {
         let mut control = self.control.lock();
         if *control == (seen, false) && !duration.is_zero() {

@@ -2,7 +2,7 @@ use std::time::{Duration, Instant};
 
 /// Bytes that are read between two pauses.
 const STEP_BYTES: u64 = 1 << 20;
-/// What opening a segment's files counts as, so that many small segments are paced too.
+/// The bytes charged for opening a segment, so that many small segments are paced too.
 pub(crate) const SEGMENT_COST_BYTES: u64 = 64 << 10;
 
 /// Limits a read rate by pauses.

@@ -9,7 +9,7 @@ use raftsman_types::{DirectoryId, Offset, TopicIdPartition, WallTime};
 
 use crate::ReplicaConfig;
 
-/// Little data is read at this rate, so that the thread can sleep for the rest of the interval.
+/// The minimum read rate. A small directory finishes early, and the thread sleeps for the rest of the interval.
 const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
 /// A pass is planned for this part of the interval, which leaves time for growth and for pauses.
 const PLANNED_SHARE: f64 = 0.75;
@@ -49,7 +49,7 @@ pub(crate) fn rank(directory: DirectoryId, at: TopicIdPartition) -> u32 {
     crc32c(&[&directory.0.0[..], &at.topic_id.0.0, &at.partition.to_be_bytes()].concat())
 }
 
-/// What a log directory remembers of its scrubs.
+/// The persisted scrub progress of a log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ScrubProgress {
     /// When the latest pass began; before the first one, when the broker started.

@@ -1,11 +1,11 @@
 //! Finds replicas that the metadata assigns to this broker but that are not on its disks. The first
 //! image with this broker's registration shows which: partitions in later images are new.
 //!
-//! Some are, or may be, in a log directory that has failed (KIP-858). They stay offline, because
-//! new, empty replicas in another directory would silently replace what the failed one holds.
-//! Others are lost from a directory that works, or were never created. New, empty replicas could be
-//! elected as leaders. So while the metadata relies on these replicas they are not created, and the
-//! broker registers again without them.
+//! Some missing replicas are, or may be, in a log directory that has failed (KIP-858). They stay offline,
+//! because new, empty replicas in another directory would silently replace what the failed one holds. Others
+//! are lost from a directory that works, or were never created. New, empty replicas could be elected as
+//! leaders. So while the metadata relies on these replicas they are not created, and the broker registers
+//! again without them.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -43,11 +43,12 @@ impl ReplicaManager {
     /// Finds the missing replicas in the first image with this broker's registration. `at_start` is
     /// set for the first such image of this process.
     pub(crate) fn find_absent(&self, image: &MetadataImage, at_start: bool) {
-        let (absent, me) = (&self.inner.absent, self.inner.core.me());
-        let (mut missing, mut in_failed) = (MissingReplicas::default(), 0);
+        let absent = &self.inner.absent;
+        let me = self.inner.core.me();
+        let mut missing = MissingReplicas::default();
+        let mut in_failed = 0;
         let directory_names = LazyCell::new(|| self.replica_directory_names());
-        // A directory with this name but another topic id is in the way. Perhaps its id was
-        // damaged.
+        // A directory with the replica's name but another topic id may be that replica, with a corrupt id.
         let is_taken = |name: &TopicPartition| directory_names.contains(OsStr::new(&name.to_string()));
         for at in self.assigned(image) {
             let Some((topic, state)) = image.topic(at.topic_id).zip(image.partition(at)) else { continue };
@@ -95,7 +96,9 @@ impl ReplicaManager {
     /// A replica in another directory than the metadata names may be an old copy on a disk that has
     /// returned, unless it is the source of a move.
     fn check_location(&self, replica: &Partition, state: &PartitionImage, missing: &mut MissingReplicas) {
-        let (absent, at, me) = (&self.inner.absent, replica.at, self.inner.core.me());
+        let absent = &self.inner.absent;
+        let at = replica.at;
+        let me = self.inner.core.me();
         let target = self.inner.moves.copy_of(at).map(|copy| copy.directory().id);
         let is_unexpected =
             |id: &DirectoryId| ![Some(DirectoryId::ZERO), Some(replica.directory().id), target].contains(&Some(*id));
@@ -114,8 +117,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether the controller may learn the directory of a replica. That would let a copy that may be
-    /// outdated lead in place of the recorded one.
+    /// Whether the replica's directory may be reported to the controller. Not while the replica may be an
+    /// outdated copy, because the report would let it lead in place of the copy that the metadata names.
     pub(crate) fn may_report_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
         let mut displaced = self.inner.absent.displaced.lock();
         if state.leader.is_some() {

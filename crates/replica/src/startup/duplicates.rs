@@ -22,7 +22,7 @@ use crate::settings::CurrentImage;
 
 enum Candidate {
     Open(Arc<Partition>),
-    /// Its topic was deleted when its directory was last in use.
+    /// A replica that was kept for undeletion, because its topic was deleted when the log directory was last in use.
     Kept(Arc<Directory>, KeptPartition),
 }
 
@@ -95,7 +95,8 @@ impl ReplicaManager {
     }
 
     fn delete_redundant(&self, directory: &Arc<Directory>, copies: &[&UnusedCopy]) {
-        let (core, paths) = (&self.inner.core, paths_of(copies));
+        let core = &self.inner.core;
+        let paths = paths_of(copies);
         if !paths.is_empty() && directory.retire(core, &paths, Duration::ZERO) {
             for path in paths {
                 core.incident(Incident::Deleted("another log directory has all their records"), || {

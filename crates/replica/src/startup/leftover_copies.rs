@@ -1,4 +1,4 @@
-//! Copies found at start-up, left by moves that were in progress or that a crash interrupted
+//! Future replicas (copies) found at startup, left by moves that were in progress or that a crash interrupted
 //! between their two final renames. The copies have the same names as in Kafka.
 
 use std::path::Path;
@@ -69,7 +69,8 @@ impl Replicas {
     /// leader. The metadata does not rely on its records. Renames its files to `path` and returns
     /// their flushed offset.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
-        let (directory, flushed_offset) = (copy.directory(), copy.snapshot().flushed_offset);
+        let directory = copy.directory();
+        let flushed_offset = copy.snapshot().flushed_offset;
         if !copy.end_copy() {
             return None;
         }

@@ -25,15 +25,14 @@ use crate::partition::core::Core;
 use crate::{Clock, ControllerLink, OpenError, ReplicaConfig, ReplicaManager, SystemClock};
 
 impl ReplicaManager {
-    /// Opens the replicas in these directories and recovers from an unclean stop. Blocks until that
-    /// is done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish)
-    /// and [`registered`](ReplicaManager::registered) are called. Tasks run on `runtime`.
+    /// Opens the replicas in these directories and recovers from an unclean shutdown. Blocks until that is
+    /// done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish) and
+    /// [`registered`](ReplicaManager::registered) are called. Tasks run on `runtime`.
     ///
     /// A directory that is not formatted, or whose files cannot be read, stays offline.
     ///
     /// # Errors
-    /// If no directory can be used. A damaged replica is not an error: see
-    /// [`corrupt`](ReplicaManager::corrupt).
+    /// If no directory can be used. A corrupt replica is not an error: see [`corrupt`](ReplicaManager::corrupt).
     pub fn open(
         config: ReplicaConfig,
         directories: Vec<LogDirectory>,
@@ -98,8 +97,8 @@ impl ReplicaManager {
         Ok(manager)
     }
 
-    /// Answers everything that waits, flushes and closes all logs, and marks the directories as
-    /// cleanly closed. Blocks; call it after the last request. Returns whether the stop was clean.
+    /// Fails all waiting requests, flushes and closes all logs, and marks the directories as cleanly closed.
+    /// Blocks; call it after the last request. Returns whether the shutdown was clean.
     pub fn shutdown(&self) -> bool {
         {
             let mut publishing = self.inner.publishing.lock();

@@ -31,10 +31,10 @@ pub(crate) fn opened_together(files: &LogDirectory, threads: usize) -> usize {
     (limit / 2 / threads.max(1)).clamp(MIN_TOGETHER, MAX_TOGETHER)
 }
 
-/// What the checkpoint files of one directory say.
+/// The contents of one log directory's checkpoint files.
 pub(crate) struct Checkpoints {
     pub clean: bool,
-    /// Whether the volume was synced after an unclean stop.
+    /// Whether the volume was synced after an unclean shutdown.
     pub is_synced: bool,
     pub recovery_points: BTreeMap<TopicPartition, Offset>,
     pub log_starts: BTreeMap<TopicPartition, Offset>,
@@ -54,7 +54,7 @@ pub(crate) struct Opening<'a> {
     pub checkpoints: &'a Checkpoints,
     pub memory: &'a LogMemory,
     pub progress: &'a OpeningProgress,
-    /// The topics' own settings come with the metadata. They do not affect recovery.
+    /// Default settings. The topics' own settings arrive later with the metadata, and do not affect recovery.
     pub settings: Arc<TopicSettings>,
 }
 
@@ -66,9 +66,8 @@ struct FoundReplica {
 }
 
 impl Opening<'_> {
-    /// Opens replicas on `threads` threads, including this one
-    /// (`num.recovery.threads.per.data.dir`). The result has the order of `found`, but damaged
-    /// replicas may come earlier.
+    /// Opens replicas on `threads` threads, including this one (`num.recovery.threads.per.data.dir`). The
+    /// result has the order of `found`, but corrupt replicas may come earlier.
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
         let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
         parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
@@ -145,7 +144,8 @@ impl Opening<'_> {
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
             now: self.core.wall_time(),
         };
-        let (topic, kind) = (Arc::clone(&found.name.topic), QuarantineKind::Truncated);
+        let topic = Arc::clone(&found.name.topic);
+        let kind = QuarantineKind::Truncated;
         let quarantine =
             self.directory.files.quarantine_path(&Quarantined { at: found.at, topic, since: opening.now, kind });
         let report = |work| self.log_progress(self.progress.worked(work, self.core.now()));
@@ -186,7 +186,8 @@ impl Opening<'_> {
     fn replica(&self, found: FoundReplica, mut log: Log) -> Arc<Partition> {
         self.memory.grant(&mut log);
         let high_watermark = log.known_high_watermark();
-        let (core, directory) = (Arc::clone(self.core), Arc::clone(self.directory));
+        let core = Arc::clone(self.core);
+        let directory = Arc::clone(self.directory);
         Partition::new(core, found.at, found.name.topic, directory, log, high_watermark, Arc::clone(&self.settings))
     }
 

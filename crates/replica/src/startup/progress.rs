@@ -39,7 +39,7 @@ impl OpeningProgress {
         OpeningProgress { replicas, opened, checked_bytes, converted_bytes, limiter: Mutex::new(limiter) }
     }
 
-    /// Counts a replica that is open, or known to be damaged.
+    /// Counts a replica that is open, or known to be corrupt.
     pub fn opened(&self, now: MonotonicTime) -> Option<ProgressReport> {
         self.opened.fetch_add(1, Ordering::Relaxed);
         self.report_if_due(now)

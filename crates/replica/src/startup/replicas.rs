@@ -55,7 +55,7 @@ pub(crate) struct FoundReplicas {
 /// The replicas found in one directory. Incomplete if the directory failed meanwhile.
 #[derive(Default)]
 struct OpenedDirectory {
-    /// Set once its replicas are open.
+    /// Set once the directory's replicas are open.
     directory: Option<Arc<Directory>>,
     replicas: Vec<OpenedReplica>,
     copies: Vec<Arc<Partition>>,
@@ -84,7 +84,8 @@ pub(crate) fn open(
         flushed_elsewhere: FlushedElsewhere::new(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
     };
-    let (mut clean_epochs, mut failures) = (Vec::new(), Vec::new());
+    let mut clean_epochs = Vec::new();
+    let mut failures = Vec::new();
     let count = directories.len();
     let (parallel_directories, threads_for_each) =
         if in_parallel { (count, core.config.recovery_threads) } else { (1, 1) };
@@ -94,11 +95,11 @@ pub(crate) fn open(
         let mut part = OpenedDirectory::default();
         let outcome = files.lock().take().map(|files| {
             let together = opened_together(&files, parallel_directories * threads_for_each);
-            part.open(core, files, memory, (threads_for_each, together))
+            part.open(core, files, memory, threads_for_each, together)
         });
         (part, outcome)
     });
-    // In the order of `log.dirs`, regardless of which one finished first.
+    // The results are merged in the order of `log.dirs`, regardless of which directory finished first.
     for ((path, _), (part, outcome)) in waiting.into_iter().zip(parts) {
         opened.add(part);
         match outcome {
@@ -151,7 +152,7 @@ impl FoundReplicas {
         }
     }
 
-    /// A damaged replica does not count if another log directory has a whole one.
+    /// Renames corrupt replicas as strays if another log directory has an intact copy.
     fn set_corrupt_duplicates_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
         let reason = "they are corrupt, and another log directory has a copy, which may be older";
@@ -170,7 +171,7 @@ impl FoundReplicas {
                 Entry::Vacant(place) => {
                     place.insert(partition);
                 }
-                // The metadata will tell which one is right.
+                // `resolve_duplicates` chooses between the copies once the metadata has arrived.
                 Entry::Occupied(_) => self.copies.push(partition),
             },
         }
@@ -183,7 +184,8 @@ impl OpenedDirectory {
         core: &Arc<Core>,
         files: LogDirectory,
         memory: &LogMemory,
-        (threads, together): (usize, usize),
+        threads: usize,
+        together: usize,
     ) -> Result<Option<CleanShutdown>, OpenError> {
         let not_formatted = || OpenError::NotFormatted(files.path().display().to_string());
         let properties = files.read_meta_properties()?.ok_or_else(not_formatted)?;
@@ -258,9 +260,9 @@ impl OpenedDirectory {
         Ok(readable)
     }
 
-    /// Finds replicas that are lost. If a replica had been flushed, it existed; of others a power
-    /// failure may leave nothing at all. A directory without a topic id is an interrupted creation,
-    /// unless it had been flushed and now has no records, or may lack records that the journal had.
+    /// Finds replicas that are lost. A recovery point above 0 proves that a replica existed, whereas an
+    /// unflushed replica may vanish in a power failure. A directory without a topic id is an interrupted
+    /// creation, unless it had been flushed and now has no records, or may lack records that the journal had.
     fn find_gone(
         &mut self,
         files: &LogDirectory,

@@ -32,11 +32,11 @@ const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {
-    /// This side closed it: a newer connection is needed, or none.
+    /// The follower closed the stream: a newer connection is needed, or none.
     Superseded,
-    /// The leader refused with a status, so it is alive.
+    /// The leader rejected the stream with a status, so it is alive.
     Rejected(Status),
-    /// It broke, or was never established.
+    /// The connection broke, or was never established.
     Broken(String),
 }
 
@@ -131,7 +131,7 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
     }
 }
 
-/// A status with a source is an error of the transport. One without was sent by the leader.
+/// A status with a source is an error of the transport. A status without a source was sent by the leader.
 fn ended(status: Status) -> StreamEnd {
     if std::error::Error::source(&status).is_some() {
         StreamEnd::Broken(raftsman_net::root_cause(&status))

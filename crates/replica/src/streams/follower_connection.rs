@@ -11,23 +11,23 @@ use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream};
 use crate::wakes::HeldWakes;
 
-/// The interval between checks of followers that wait for time to pass.
+/// The interval between checks of followers that wait for a backoff to expire.
 const RETRY_TICK: Duration = Duration::from_millis(10);
 
 /// A follower's end of one connection to a leader, without the transport: frames go in and come
 /// out.
 ///
 /// Frames may be taken as soon as the connection is dialled; the first one is the hello. Call
-/// [`connected`](FollowerConnection::connected) when the leader has answered, and
+/// [`connected`](FollowerConnection::connected) when the leader has responded, and
 /// [`ended`](FollowerConnection::ended) when the connection is over.
 pub(crate) struct FollowerConnection {
     core: Arc<Core>,
     stream: Arc<FetchStream>,
     generation: u64,
-    /// Followers that were refused and will subscribe again in a moment.
+    /// Followers that were rejected and will subscribe again in a moment.
     waiting: BTreeMap<TopicIdPartition, Arc<Partition>>,
-    /// When to check them. Frames that arrive meanwhile do not postpone it, so that a busy stream
-    /// cannot delay it forever.
+    /// When to check the followers in `waiting`. Frames that arrive meanwhile do not postpone the check, so
+    /// that a busy stream cannot delay it forever.
     retry_at: Option<MonotonicTime>,
 }
 
@@ -55,7 +55,7 @@ impl FollowerConnection {
         FollowerFrames { stream: Arc::clone(&self.stream), generation: self.generation }
     }
 
-    /// Subscribes all partitions. Call it when the leader has answered.
+    /// Subscribes all partitions. Call it when the leader has responded.
     pub fn connected(&mut self) {
         self.core.connection_opened(self.stream.leader);
         for partition in self.stream.connected() {
@@ -71,9 +71,11 @@ impl FollowerConnection {
                 self.retry_if_waiting(&partition, waits);
             }
         }
-        let (mut bytes, _held) = (0, HeldWakes::begin());
+        let mut bytes = 0;
+        let _held = HeldWakes::begin();
         for data in frame.data {
-            let (subscription, length) = (data.subscription, data.records.len());
+            let subscription = data.subscription;
+            let length = data.records.len();
             bytes += length;
             if let Some(partition) = self.stream.records_received(subscription, length) {
                 let waits = partition.data(&self.stream, data);
@@ -93,7 +95,7 @@ impl FollowerConnection {
         self.retry_at
     }
 
-    /// Lets refused followers subscribe again if their waiting time is over.
+    /// Resubscribes the rejected followers whose backoff has expired.
     pub fn retry(&mut self) {
         let stream = &self.stream;
         self.waiting.retain(|_, partition| partition.stream_event(stream, FollowerEvent::Tick));
@@ -107,7 +109,8 @@ impl FollowerConnection {
 
     /// Completes when this connection must be closed.
     pub fn superseded(&self) -> impl Future<Output = ()> + Send + use<> {
-        let (stream, generation) = (Arc::clone(&self.stream), self.generation);
+        let stream = Arc::clone(&self.stream);
+        let generation = self.generation;
         async move { stream.superseded(generation).await }
     }
 

@@ -39,7 +39,8 @@ impl LeaderConnection {
     }
 
     pub fn receive(&self, frame: pb::FollowerFrame) {
-        let (send_stream, _held) = (&self.send_stream, HeldWakes::begin());
+        let send_stream = &self.send_stream;
+        let _held = HeldWakes::begin();
         for subscription in frame.unsubscribe {
             if let Some(partition) = send_stream.partition(subscription) {
                 send_stream.forget(subscription);
@@ -59,7 +60,7 @@ impl LeaderConnection {
         for subscribe in frame.subscribe {
             self.open_subscription(&subscribe);
         }
-        // Processed last, because the rest of the frame may end subscriptions.
+        // The probe response is processed last, because the rest of the frame may end subscriptions.
         if frame.echo > 0 {
             send_stream.on_probe_response(frame.echo);
             self.manager.on_probe_response();

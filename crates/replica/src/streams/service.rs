@@ -54,8 +54,7 @@ impl Replication for ReplicationService {
             .ok_or_else(|| Status::invalid_argument("the stream ended before its first frame"))?;
         let connection = LeaderConnection::open(&self.manager, first)?;
         let stream = LeaderStream { frames: connection.frames() };
-        // A task of its own receives the acks, so that they are not delayed while the transport has
-        // no room for data.
+        // A separate task receives the acks, so that backpressure on outgoing data does not delay them.
         tokio::spawn(boxed(async move {
             while let Some(received) = incoming.message().await.transpose() {
                 match received {

@@ -39,7 +39,7 @@ pub(super) struct FetchStreamState<R> {
     pub rate_changes: u64,
     /// When this stream last got a share of the follower quota.
     pub allowed_at: MonotonicTime,
-    /// The leader's last probe, until it is answered.
+    /// The leader's last probe, until the response is sent.
     pub probe: Option<u64>,
     /// Bytes that were processed and not yet returned to the leader as credit.
     pub credit: u32,
@@ -88,8 +88,8 @@ impl<R> FetchStreamState<R> {
         frame.acks.extend(self.acks.extract_if(..unknown, |_, _| true).map(|(_, ack)| ack));
         frame.allowances.extend(self.allowances.extract_if(..unknown, |_, _| true).map(|(_, allowance)| allowance));
         if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_space.is_empty() {
-            // The probe is answered only after all ends of subscriptions were sent. Otherwise the
-            // answer would confirm a leader that another broker, even this one, may have replaced.
+            // The probe response is sent only after all unsubscribes. Otherwise it would confirm a leader
+            // that another broker, even this one, may have replaced.
             frame.echo = self.probe.take().unwrap_or_default();
         }
         let says = frame.hello.is_some()

@@ -68,7 +68,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         self.changed.notify_one();
     }
 
-    /// Adds a partition. Returns whether it can subscribe at once.
+    /// Adds a partition. Returns whether it can subscribe immediately.
     pub fn add(&self, partition: &Arc<O::Replica>) -> bool {
         let mut state = self.state.lock();
         if state.stopped {
@@ -258,7 +258,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Queues the answer to a probe, with which the leader asks whether this broker still follows.
+    /// Queues the response to a probe, with which the leader asks whether this broker still follows.
     pub fn probe_received(&self, probe: u64) {
         self.state.lock().probe = Some(probe);
         self.waker.wake();

@@ -25,7 +25,7 @@ pub(super) struct SendStreamState<R> {
     pub response_bytes: usize,
     /// Subscriptions whose followers do not know the current high watermark.
     pub stale: Vec<u32>,
-    /// Whether to send those high watermarks now, even without other data.
+    /// Whether to send the high watermarks of `stale` now, even without other data.
     pub tell_stale: bool,
     /// Bytes of records that the follower can still receive.
     pub credit: i64,
@@ -75,12 +75,12 @@ impl<R> SendStreamState<R> {
         }
     }
 
-    /// New records go before old ones.
+    /// The next subscription to send records for. Newly appended records take precedence over catch-up traffic.
     pub fn next_ready(&mut self) -> Option<ReadySubscription<R>> {
         while self.credit > 0 {
             let subscription = self.ready.pop_front().or_else(|| self.catch_up.next_waiting())?;
             if let Some(entry) = self.subscriptions.get_mut(&subscription) {
-                // Records appended from now on queue it again.
+                // Records appended from now on queue the subscription again.
                 entry.ready = false;
                 return Some(ReadySubscription {
                     subscription,
@@ -105,14 +105,16 @@ impl<R> SendStreamState<R> {
         if entry.is_behind && piece.can_wait {
             self.catch_up.sent(subscription, piece.next_offset, bytes, now());
         }
-        (entry.next_offset, entry.cold_reads, entry.stale) = (piece.next_offset, 0, false);
+        entry.next_offset = piece.next_offset;
+        entry.cold_reads = 0;
+        entry.stale = false;
         entry.is_behind = piece.more && piece.can_wait;
         if piece.more && !std::mem::replace(&mut entry.ready, true) {
             if entry.is_behind { self.catch_up.wait(subscription) } else { self.ready.push_back(subscription) }
         }
     }
 
-    /// Lets a subscription pass the catch-up window. Returns whether it has waited there.
+    /// Lets a subscription bypass the catch-up window. Returns whether it has waited there.
     pub fn hurry(&mut self, subscription: u32) -> bool {
         let Some(entry) = self.subscriptions.get_mut(&subscription) else { return false };
         entry.is_behind = false;

@@ -17,11 +17,11 @@ use crate::contact::heartbeats::{from_micros, micros};
 use crate::disk::MAX_COLD_READS;
 use crate::wakes::wake_soon;
 
-/// The most answers in one frame.
+/// The most subscription responses in one frame.
 const MAX_RESPONSES: usize = 1000;
-/// The most bytes of producer states in one frame. The last answer may exceed it.
+/// The most bytes of producer states in one frame. The last response may exceed it.
 const MAX_RESPONSE_BYTES: usize = 512 << 10;
-/// The most bytes of producer states that wait to be sent. The last answer may exceed it.
+/// The most bytes of producer states that wait to be sent. The last response may exceed it.
 const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The most data entries in one frame.
 const MAX_PIECES: usize = 1000;
@@ -29,9 +29,8 @@ const MAX_PIECES: usize = 1000;
 /// The leader's side of one follower's stream: the follower's subscriptions, and what has to be
 /// sent for them.
 ///
-/// Partitions note here that there is something to send and wake the stream's task, which builds
-/// the frames. Records are not copied before the follower's credit and the transport have room for
-/// them.
+/// Partitions note here that there is something to send and wake the stream's task, which builds the frames.
+/// Records are not copied before the follower's credit and the transport have capacity for them.
 pub(crate) struct SendStream<O: StreamOwner> {
     pub follower: BrokerId,
     pub broker_epoch: BrokerEpoch,
@@ -42,11 +41,11 @@ pub(crate) struct SendStream<O: StreamOwner> {
     waker: AtomicWaker,
     housekeeping_queued: AtomicBool,
     appended: AtomicBool,
-    /// The send time of the last probe that the follower has answered, in microseconds; 0 for none.
+    /// The send time of the last probe that the follower has responded to, in microseconds; 0 for none.
     probed: AtomicU64,
 }
 
-/// The bytes of producer states in an answer.
+/// The bytes of producer states in a response.
 fn producers_in(response: &pb::SubscriptionState) -> usize {
     if let Some(Reply::Rejected(rejected)) = &response.state { rejected.producers.len() } else { 0 }
 }
@@ -100,14 +99,14 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.waker.wake();
     }
 
-    /// Records the follower's answer to a probe. Before it answers, a follower ends all
-    /// subscriptions that it no longer follows.
+    /// Records the follower's response to a probe. Before it responds, a follower ends all subscriptions that
+    /// it no longer follows.
     pub fn on_probe_response(&self, probe: u64) {
         // A probe cannot have been sent in the future, whatever the follower claims.
         self.probed.fetch_max(probe.min(micros(self.owner.now())), Ordering::AcqRel);
     }
 
-    /// The send time of the last probe that the follower has answered.
+    /// The send time of the last probe that the follower has responded to.
     pub fn probed(&self) -> Option<MonotonicTime> {
         let probed = self.probed.load(Ordering::Acquire);
         (probed > 0).then(|| from_micros(probed))
@@ -121,8 +120,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.reject_with_producers(subscription, error, log_start_offset, Bytes::new(), None);
     }
 
-    /// Refuses a follower that has to start at the log's start offset. Sends it the producer states
-    /// that it cannot read from the log.
+    /// Rejects a follower that has to start at the log's start offset. Sends it the producer states that it
+    /// cannot read from the log.
     pub fn reject_with_producers(
         &self,
         subscription: u32,
@@ -155,7 +154,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.waker.wake();
     }
 
-    /// Ends a subscription without an answer: the follower knows that it is over.
+    /// Ends a subscription without a response: the follower knows that it is over.
     pub fn forget(&self, subscription: u32) {
         self.state.lock().forget(subscription);
     }
@@ -170,7 +169,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.appended.store(true, Ordering::Relaxed);
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
-        let (is_behind, was_ready) = (entry.is_behind, std::mem::replace(&mut entry.ready, true));
+        let is_behind = entry.is_behind;
+        let was_ready = std::mem::replace(&mut entry.ready, true);
         state.catch_up.appended(bytes, is_behind);
         if !was_ready {
             state.ready.push_back(subscription);
@@ -191,8 +191,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.state.lock().catch_up.appended(0, false);
     }
 
-    /// Passes an ack on to its partition. It makes room for old records, and it may bring the
-    /// follower so near that producers wait for it from now on.
+    /// Passes an ack to its partition. The ack frees space in the catch-up window, and may bring the follower
+    /// so close to the log end that commits wait for it from now on.
     pub fn acked(&self, ack: &pb::Ack) {
         let subscription = ack.subscription;
         let Some(partition) = self.partition(subscription) else { return };
@@ -248,8 +248,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Has the next tick check all subscriptions that wait for the catch-up window, because one of
-    /// their partitions may refuse producers now.
+    /// Makes the next tick check all subscriptions that wait for the catch-up window, because one of their
+    /// partitions may reject produce requests now.
     pub fn check_waiting(&self) {
         self.state.lock().catch_up.check_all();
     }
@@ -303,7 +303,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// The next frame, once there is something to send; `None` when the stream is closed.
     pub fn poll_frame(self: &Arc<Self>, cx: &mut Context<'_>, frame_bytes: usize) -> Poll<Option<pb::LeaderFrame>> {
-        // Registered first, so that whatever arrives while the frame is built wakes the task again.
+        // The waker is registered first, so that whatever arrives while the frame is built wakes the task again.
         self.waker.register(cx.waker());
         let mut frame = pb::LeaderFrame::default();
         if !self.take_responses(&mut frame) {
@@ -338,7 +338,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         let mut bytes = 0;
         while bytes < frame_bytes && frame.data.len() < MAX_PIECES {
             let Some(ready) = self.state.lock().next_ready() else { break };
-            let (subscription, key) = (ready.subscription, self.key(ready.subscription));
+            let subscription = ready.subscription;
+            let key = self.key(ready.subscription);
             let max_bytes = frame_bytes - bytes;
             let may_wait = ready.cold_reads >= MAX_COLD_READS;
             let ReadySubscription { from, allowance, may_catch_up, .. } = ready;

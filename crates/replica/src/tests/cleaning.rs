@@ -130,7 +130,7 @@ fn every_replica_compacts_its_log_while_consumers_read() {
     });
     for leader in [2, 3] {
         cluster.controller.elect(leader, &[1, 2, 3]);
-        // A new leader learns how far its predecessor had committed once its followers answer.
+        // A new leader learns how far its predecessor had committed once its followers respond.
         await_condition("consumers can read all keys from the new leader", || table(&cluster, leader).0 == newest(89));
     }
     // Without compaction the gaps stay, and a new replica accepts them.

@@ -31,7 +31,7 @@ use crate::{
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Decides like the real controller, one change at a time, and publishes to all brokers at once.
+/// Decides like the real controller, one change at a time, and publishes to all brokers immediately.
 #[derive(Default)]
 pub struct Controller {
     state: Mutex<ControllerState>,
@@ -465,7 +465,7 @@ pub fn registration(id: i32, broker_epoch: BrokerEpoch, port: u16) -> BrokerRegi
     }
 }
 
-/// Names the caller, as a listener does.
+/// Authenticates the request as coming from a node, as a listener does.
 fn as_node(mut request: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
     request.extensions_mut().insert(Caller::NODE);
     Ok(request)

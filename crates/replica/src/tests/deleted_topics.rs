@@ -1,4 +1,4 @@
-//! The replica of a deleted topic is kept, comes back, or is given up.
+//! The replica of a deleted topic is kept, and later undeleted or removed permanently.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -249,7 +249,7 @@ fn the_oldest_topic_is_given_up_before_a_write_is_rejected() {
         }
         assert_eq!(lost(&broker), expected);
     }
-    // The report does not depend on the process that gave the files up.
+    // The loss is still reported after a restart.
     broker.restart(false);
     assert_eq!(lost(&broker), [THIRD, OTHER]);
     broker.change(|image| image.replay_record(&MetadataRecord::DropHolder { at: OTHER, broker: BrokerId(1) }));

@@ -1,4 +1,4 @@
-//! Starts of a broker with a failed log directory, or with replicas missing in one that works.
+//! Startup of a broker with a failed log directory, or with replicas missing in one that works.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

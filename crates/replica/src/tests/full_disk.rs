@@ -1,4 +1,4 @@
-//! On a full disk only writes are refused, and they are accepted again once there is space.
+//! On a full disk only writes are rejected, and they are accepted again once there is space.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -142,8 +142,8 @@ fn retention_frees_the_space_for_a_new_segment() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// While there is no space to note a truncation first, the log must not be reported as truncated,
-/// and its directory must not go offline.
+/// While there is no disk space for the marker file that precedes a truncation, the log must not be reported
+/// as truncated, and its directory must not go offline.
 #[test]
 fn a_follower_truncates_its_log_only_when_the_disk_has_space() {
     let disk = MemoryFs::new();

@@ -1,4 +1,4 @@
-//! A broker's records that only the journal has, and what happens to their replica.
+//! Records that are only in the journal, when their replica crashes, moves or is deleted.
 
 use std::path::Path;
 
@@ -60,7 +60,7 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
         for skip in 0..4 {
             let mut broker = journalled();
             broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
-            // Until the turn is over, and before it is tried again.
+            // Runs until the journal rotation has ended, but not until its retry.
             (0..9).for_each(|_| broker.settle());
             assert!(broker.fs.disarm());
             broker.restart(true);
@@ -71,7 +71,7 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
 
 #[test]
 fn the_journal_keeps_the_records_of_a_deleted_replica_until_it_is_closed() {
-    // The deletion begins before the journal's turn, or at one of its steps.
+    // The deletion begins before the journal rotation, or at one of its steps.
     for steps in 0..10 {
         let mut broker = journalled();
         (0..steps).for_each(|_| broker.settle());
@@ -106,7 +106,7 @@ fn a_stray_has_its_journalled_records() {
     let mut broker = journalled();
     let before = segment_bytes(&broker);
     let segment = broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap();
-    // Another topic takes its name.
+    // Another topic takes the topic's name.
     let other = TopicIdPartition { topic_id: TopicId(Uuid([99; 16])), partition: 0 };
     broker.change(|image| create_topic(image, other, "orders", A));
     assert!(segment.length().unwrap() > before);
@@ -123,7 +123,7 @@ fn a_new_replica_does_not_get_the_records_of_an_earlier_one() {
         partition.leader_epoch = partition.leader_epoch.next();
     });
     broker.acked.clear();
-    // Its first record is so long that the old entries would overwrite a part of it.
+    // The new replica's first record is so long that the old journal entries would overwrite a part of it.
     broker.produce(&"new".repeat(1000));
     broker.restart(true);
     broker.check("created again", "/a");

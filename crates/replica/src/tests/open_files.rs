@@ -1,5 +1,4 @@
-//! Without free file descriptors, requests that need one are refused or postponed, and no directory
-//! goes offline.
+//! Without free file descriptors, requests that need one are rejected or postponed, and no directory goes offline.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +12,7 @@ use raftsman_types::ErrorCode;
 use super::cluster::{AT, Cluster, await_condition, batch};
 use crate::{Acks, AppendError, AppendOrigin, FetchError, FetchRead, Isolation};
 
-/// Starts two brokers, one with a disk in memory. Idle replicas close their files at once.
+/// Starts two brokers, one with a disk in memory. Idle replicas close their files immediately.
 fn with_memory(broker: i32) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(broker, Arc::new(memory.clone()) as _)].into();

@@ -1,4 +1,4 @@
-//! Opens many replicas at once after a kill.
+//! Opens many replicas in parallel after a kill.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

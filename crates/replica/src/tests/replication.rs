@@ -162,7 +162,7 @@ fn a_former_leader_truncates_uncommitted_records() {
 #[test]
 fn too_few_in_sync_replicas_reject_acks_all_before_the_append() {
     let cluster = Cluster::start(3, 2);
-    // Fenced, because they would join the ISR again otherwise.
+    // The followers are fenced, because they would join the ISR again otherwise.
     cluster.controller.fence(&[2, 3]);
     let end = cluster.state(1).log_end_offset;
     let rejected = cluster.produce(1, Acks::All, &["a"]).unwrap_err();
@@ -304,8 +304,8 @@ fn assert_goes_on(cluster: &Cluster) {
     assert!(cluster.state(1).high_watermark > 20, "they are committed");
 }
 
-/// Waits until no controller has answered for a session. From then on DeleteRecords is refused;
-/// other requests continue.
+/// Waits until no controller has responded for a session. From then on DeleteRecords is rejected; other
+/// requests continue.
 fn await_end_of_contact(cluster: &Cluster) {
     await_condition("the session is over", || {
         cluster.manager(1).delete_records(AT, 0) == Err(DeleteRecordsError::NotLeaderOrFollower)

@@ -10,9 +10,9 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode, LeaderEpoch, TopicIdParti
 use super::cluster::{AT, Cluster, await_condition, batch, directory_id, ids};
 use crate::{Acks, AppendError, AppendOrigin, Appended, FetchError, FetchRead, Isolation, ReplicaRole};
 
-/// In broker 1's first log directory. Broker 1 leads it.
+/// A partition that broker 1 leads, in its first log directory.
 const KEPT: TopicIdPartition = AT;
-/// In broker 1's second log directory. Broker 1 leads the first one and follows the second.
+/// Partitions in broker 1's second log directory. Broker 1 leads `LOST` and follows `FOLLOWED`.
 const LOST: TopicIdPartition = TopicIdPartition { partition: 1, ..AT };
 const FOLLOWED: TopicIdPartition = TopicIdPartition { partition: 2, ..AT };
 

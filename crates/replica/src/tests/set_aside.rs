@@ -68,8 +68,7 @@ fn a_restart_removes_deleted_replicas_before_their_delay_is_over() {
     await_condition("its files are gone", || set_aside(&cluster, 1).is_empty());
 }
 
-/// A topic that was deleted while the broker was away looks like one whose id was damaged on the
-/// disk.
+/// A topic that was deleted while the broker was down looks like one whose id was corrupted on the disk.
 #[test]
 fn a_replica_with_an_unknown_topic_id_is_kept_and_copied_again() {
     let mut cluster = cluster(2);

@@ -17,10 +17,10 @@ use super::{Leader, SubscriptionKey};
 pub enum FollowerConfirmation {
     /// No other replica can be elected.
     NotNeeded,
-    /// Every replica that could be elected answered a probe that was sent at this time or later,
-    /// and was still following.
+    /// Every replica that could be elected responded to a probe that was sent at this time or later, and was still
+    /// following.
     Since(MonotonicTime),
-    /// At least one replica that could be elected does not follow, or has not answered a probe.
+    /// At least one replica that could be elected does not follow, or has not responded to a probe.
     Missing,
 }
 
@@ -38,9 +38,9 @@ impl FollowerConfirmation {
 impl Leader {
     /// How the followers confirm this leader.
     ///
-    /// `unclean_default` applies if the metadata does not say whether unclean elections are
-    /// allowed; pass true if it is unknown. `probed` returns, for a subscription, the send time of
-    /// the last probe that was answered on its stream.
+    /// `unclean_default` applies if the metadata does not say whether unclean elections are allowed; pass true if it is
+    /// unknown. `probed` returns, for a subscription, the send time of the last probe that got a response on its
+    /// stream.
     pub fn confirmation(
         &self,
         unclean_default: bool,
@@ -128,7 +128,7 @@ mod tests {
         step(leader, LeaderEvent::Subscribed { request, log_start_offset: 0, epoch_end: None });
     }
 
-    /// Broker 2 has answered a probe sent at 200 ms, broker 3 one sent at 300 ms.
+    /// Broker 2 has responded to a probe sent at 200 ms, broker 3 to one sent at 300 ms.
     fn probed(key: SubscriptionKey) -> Option<MonotonicTime> {
         Some(at(100 * key.broker.0 as u64))
     }

@@ -6,8 +6,8 @@ use super::SubscriptionKey;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IsrProposal {
     pub leader_epoch: LeaderEpoch,
-    /// The partition epoch that the change is based on. The controller refuses the change on any
-    /// other.
+    /// The partition epoch that the change is based on. The controller rejects the change if its partition epoch
+    /// differs.
     pub partition_epoch: PartitionEpoch,
     /// The whole new ISR, each broker with the epoch that the leader knows it under.
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
@@ -19,8 +19,8 @@ pub struct IsrProposal {
 }
 
 impl IsrProposal {
-    /// Asks to raise `leader_epoch` above `log_epoch`, the last one in a replica's log. The ISR is
-    /// empty, so that a controller of an earlier release refuses the request.
+    /// Asks to raise `leader_epoch` above `log_epoch`, the last one in a replica's log. The ISR is empty, so that a
+    /// controller of an earlier release rejects the request.
     pub fn for_epoch_above(log_epoch: LeaderEpoch, leader_epoch: LeaderEpoch) -> IsrProposal {
         IsrProposal {
             leader_epoch,
@@ -45,7 +45,7 @@ pub enum LeaderEffect {
         /// The end offset of that epoch in the leader's log.
         end_offset: Offset,
     },
-    /// Tell the follower why it is refused. The subscription is over.
+    /// Tell the follower why its subscription is rejected. The subscription is over.
     Reject {
         key: SubscriptionKey,
         error: ErrorCode,
@@ -54,15 +54,15 @@ pub enum LeaderEffect {
     },
     /// Stop sending for this subscription. The follower knows that it is over.
     Forget { key: SubscriptionKey },
-    /// Everything below an offset is committed: answer the requests that wait for it.
+    /// Everything below an offset is committed: complete the requests that wait for it.
     HighWatermarkAdvanced { to: Offset },
-    /// No live replica has records below an offset, and none would have them after a crash: answer
-    /// the requests that wait for that.
+    /// No live replica has records below an offset, and none would have them after a crash: complete the requests that
+    /// wait for that.
     LowWatermarkMoved { to: Offset },
     /// The committed ISR has become smaller than required: fail the requests that wait for a
     /// commit.
     TooFewInSync,
-    /// Propose this to the controller. Report the answer, or that there will be none, with
+    /// Propose this to the controller. Report the response, or that there will be none, with
     /// [`IsrResponse`](super::LeaderEvent::IsrResponse).
     AlterPartition(IsrProposal),
 }

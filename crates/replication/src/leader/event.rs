@@ -21,10 +21,10 @@ pub struct ReplicaView {
     pub broker: BrokerId,
     /// The broker's current epoch; [`BrokerEpoch::NONE`] while it is not registered.
     pub broker_epoch: BrokerEpoch,
-    /// Whether it may be in the ISR: registered, not fenced, not shutting down.
+    /// Whether the replica may be in the ISR: registered, not fenced, not shutting down.
     pub eligible: bool,
-    /// Whether its broker is demoted and the ISR is large enough without it. It keeps replicating, but
-    /// does not join the ISR, and acks do not wait for it to join.
+    /// Whether the replica's broker is demoted and the ISR is large enough without the replica. A spare replica keeps
+    /// replicating, but does not join the ISR, and acks do not wait for it to join.
     pub is_spare: bool,
 }
 
@@ -56,15 +56,15 @@ pub struct SubscribeRequest {
     /// The follower's leader epoch (KIP-320).
     pub leader_epoch: LeaderEpoch,
     pub log_end_offset: Offset,
-    /// The last epoch in its log; [`LeaderEpoch::NONE`] if there is none.
+    /// The last epoch in the follower's log; [`LeaderEpoch::NONE`] if there is none.
     pub last_epoch: LeaderEpoch,
-    /// Everything below is on the follower's disk.
+    /// All records below this offset are on the follower's disk.
     pub flushed_offset: Offset,
     /// The log start that would survive a crash.
     pub log_start_offset: Offset,
 }
 
-/// The controller's answer to an [`IsrProposal`](super::IsrProposal).
+/// The controller's response to an [`IsrProposal`](super::IsrProposal).
 ///
 /// The new ISR itself arrives only with the metadata, because the controller may have used newer
 /// settings than this leader knows. Suppose `min.insync.replicas` was raised: a follower removed
@@ -106,9 +106,9 @@ pub enum LeaderEvent {
     Acked {
         /// Acks for any but the follower's current subscription are ignored.
         key: SubscriptionKey,
-        /// Everything below is written.
+        /// All records below this offset are written.
         written_offset: Offset,
-        /// Everything below is on the follower's disk.
+        /// All records below this offset are on the follower's disk.
         flushed_offset: Offset,
         /// The log start that would survive a crash.
         log_start_offset: Offset,
@@ -126,7 +126,7 @@ pub enum LeaderEvent {
     /// The stream of a subscription broke.
     StreamBroken {
         key: SubscriptionKey,
-        /// The send time of the last probe that was answered on the stream.
+        /// The send time of the last probe that got a response on the stream.
         probed: Option<MonotonicTime>,
     },
     /// A follower ended a subscription because its disk is full.
@@ -135,8 +135,7 @@ pub enum LeaderEvent {
     },
     /// The metadata changed within the same leader epoch.
     ViewChanged(LeadershipView),
-    /// The controller answered the proposal that was based on this partition epoch, or no answer
-    /// will come.
+    /// The controller responded to the proposal that was based on this partition epoch, or no response will come.
     IsrResponse {
         partition_epoch: PartitionEpoch,
         response: IsrResponse,

@@ -29,7 +29,7 @@ pub struct LeaderSettings {
     pub replica_lag_time_max: Duration,
     /// How long to wait before an ISR change is proposed again.
     pub isr_retry: Duration,
-    /// How long a request without an answer may still take effect at the controller.
+    /// How long a request without a response may still take effect at the controller.
     pub isr_request_lifetime: Duration,
 }
 
@@ -76,8 +76,8 @@ pub struct Leader {
     min_insync_replicas: usize,
     durability: Durability,
     recovering: bool,
-    /// A proposal was refused, so replicas are now proposed one at a time. Otherwise one that may
-    /// not join would keep out the others.
+    /// A proposal was rejected, so replicas are now proposed one at a time. Otherwise one that may not join would keep
+    /// out the others.
     one_by_one: bool,
 }
 
@@ -133,7 +133,7 @@ impl Leader {
         self.leader_epoch
     }
 
-    /// The log end when its epoch began.
+    /// The log end offset when this leader epoch began.
     pub fn epoch_start_offset(&self) -> Offset {
         self.epoch_start
     }
@@ -142,8 +142,7 @@ impl Leader {
         self.high_watermark
     }
 
-    /// Whether this is certainly the partition's high watermark. A new leader may know an older one
-    /// (KIP-207).
+    /// Whether this leader's high watermark is known to be up to date. A new leader may have a stale one (KIP-207).
     pub fn high_watermark_is_current(&self) -> bool {
         self.high_watermark >= self.epoch_start
     }
@@ -197,7 +196,7 @@ impl Leader {
                 self.subscribed(now, request, epoch_end, effects);
             }
             LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset } => {
-                self.acked(now, key, (written_offset, flushed_offset, log_start_offset), effects);
+                self.acked(now, key, written_offset, flushed_offset, log_start_offset, effects);
             }
             LeaderEvent::LogStartMoved { log_start_offset, durable_log_start_offset } => {
                 self.log.start = log_start_offset;
@@ -263,11 +262,13 @@ impl Leader {
             self.is_superseded |= error == ErrorCode::UnknownLeaderEpoch;
             return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
         }
-        // The follower's earlier subscription is over, even if this one is refused.
+        // The follower's earlier subscription is over, even if this one is rejected.
         if let Some(old) = self.replica_mut(key.broker).and_then(|replica| replica.key.take()) {
             effects.push(LeaderEffect::Forget { key: old });
         }
-        let (start, end, last_epoch) = (request.log_start_offset, request.log_end_offset, request.last_epoch);
+        let start = request.log_start_offset;
+        let end = request.log_end_offset;
+        let last_epoch = request.last_epoch;
         let follower = LogEnd { start, end, last_epoch };
         let log = LeaderLog { start: self.log.start, end: self.log.end, epoch_end };
         match epochs::compare(follower, log) {
@@ -280,7 +281,8 @@ impl Leader {
                 return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
             }
         }
-        let (durability, log_end) = (self.durability, self.log.end);
+        let durability = self.durability;
+        let log_end = self.log.end;
         let Some(replica) = self.replica_mut(key.broker) else { return };
         replica.began_empty |= request.log_end_offset == log_start_offset;
         let flushed = request.flushed_offset.min(request.log_end_offset);
@@ -316,10 +318,14 @@ impl Leader {
         &mut self,
         now: MonotonicTime,
         key: SubscriptionKey,
-        (written, flushed, log_start): (Offset, Offset, Offset),
+        written: Offset,
+        flushed: Offset,
+        log_start: Offset,
         effects: &mut Vec<LeaderEffect>,
     ) {
-        let (durability, log_end, log_start_offset) = (self.durability, self.log.end, self.log.start);
+        let durability = self.durability;
+        let log_end = self.log.end;
+        let log_start_offset = self.log.start;
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         if written > log_end || flushed > written {
             // The follower reports records that this leader never wrote, so none of its acks can be
@@ -334,9 +340,9 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these
-    /// records. It leaves the ISR later, when it lags or the controller fences it. `probed` maps
-    /// the last probe answered on earlier streams to the one that counts from now on.
+    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. It leaves the
+    /// ISR later, when it lags or the controller fences it. `probed` maps the last probe acknowledged on earlier
+    /// streams to the one that counts from now on.
     fn subscription_ended(
         &mut self,
         now: MonotonicTime,
@@ -351,11 +357,12 @@ impl Leader {
         self.advance_high_watermark(now, effects);
     }
 
-    /// Handles a follower whose disk is full. It cannot write more records, so its removal from the
-    /// ISR is proposed at once, without the time that a slow follower gets.
+    /// Handles a follower whose disk is full. It cannot write more records, so its removal from the ISR is proposed
+    /// immediately, without the time that a slow follower gets.
     fn follower_disk_full(&mut self, now: MonotonicTime, key: SubscriptionKey, effects: &mut Vec<LeaderEffect>) {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
-        (replica.key, replica.probed_before) = (None, None);
+        replica.key = None;
+        replica.probed_before = None;
         replica.disk_full = true;
         effects.push(LeaderEffect::Forget { key });
         self.shrink(now, effects);
@@ -393,7 +400,8 @@ impl Leader {
     }
 
     fn observe_followers(&mut self, now: MonotonicTime) {
-        let (durability, log_end) = (self.durability, self.log.end);
+        let durability = self.durability;
+        let log_end = self.log.end;
         for replica in &mut self.replicas {
             replica.observe(durability, log_end, now);
         }

@@ -11,7 +11,7 @@ pub(super) struct ReplicaProgress {
     pub broker: BrokerId,
     /// The current broker epoch in the metadata.
     pub broker_epoch: BrokerEpoch,
-    /// Whether the metadata allows it in the ISR.
+    /// Whether the metadata allows the replica in the ISR.
     pub eligible: bool,
     /// See [`ReplicaView::is_spare`](super::ReplicaView::is_spare).
     pub is_spare: bool,
@@ -20,34 +20,34 @@ pub(super) struct ReplicaProgress {
     /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
     /// end the newer subscription.
     pub newest: Option<SubscriptionKey>,
-    /// The send time of the last probe that the replica answered on streams that have broken since.
+    /// The send time of the last probe that the replica acknowledged on streams that have broken since.
     pub probed_before: Option<MonotonicTime>,
-    /// What it acked in this leader epoch, and under which broker epoch.
+    /// The offsets that the replica acked in this leader epoch, and under which broker epoch.
     acked: Option<AckedOffsets>,
-    /// When its counted offset last reached the leader's log end.
+    /// When the replica's acknowledged offset last reached the leader's log end offset.
     last_caught_up: Option<MonotonicTime>,
     mark: Option<LogEndMark>,
-    /// How long it took to reach the previous mark.
+    /// How long the replica took to reach the previous `LogEndMark`.
     last_span: Option<Duration>,
-    /// Until when the high watermark waits for it, because it is about to be in sync.
+    /// Until when the high watermark waits for this replica, which is about to join the ISR.
     joins_until: Option<MonotonicTime>,
-    /// Whether its disk was full when it last reported.
+    /// Whether the replica's disk was full when it last reported.
     pub disk_full: bool,
-    /// Whether it has subscribed to this leader with an empty log.
+    /// Whether the replica has subscribed to this leader with an empty log.
     pub began_empty: bool,
-    /// When it may be proposed for the ISR again.
+    /// When the replica may be proposed for the ISR again.
     pub blocked_until: MonotonicTime,
 }
 
 /// A follower that reaches an earlier log end of the leader within this time is close enough to
 /// wait for.
 const NEAR: Duration = Duration::from_millis(250);
-/// A follower with a slow disk is also close enough if it needs at most this many acks. Records
-/// that arrive during one flush are part of the next flush, and those that arrive during that one
-/// are part of a third.
+/// The high watermark also waits for a follower with a slow disk that reaches an earlier log end within this many acks.
+/// Records that arrive during one flush are part of the next flush, and those that arrive during that one are part of a
+/// third.
 const NEAR_ACKS: u32 = 3;
-/// A follower that takes longer is never close enough: all acks would take this long once it is in
-/// sync.
+/// The high watermark never waits for a joining follower that lags by more than this time, because all acks would take
+/// that long once the follower is in sync.
 const MAX_NEAR: Duration = Duration::from_secs(5);
 /// The high watermark waits for a joining follower twice as long as it took to reach its last mark,
 /// plus this margin. It should need no longer for the records that arrived meanwhile.
@@ -92,7 +92,7 @@ impl ReplicaProgress {
         }
     }
 
-    /// Whether it should join the ISR once it has caught up.
+    /// Whether the replica should join the ISR once it has caught up.
     pub fn is_wanted_in_isr(&self) -> bool {
         self.eligible && !self.is_spare && self.key.is_some()
     }
@@ -108,11 +108,13 @@ impl ReplicaProgress {
         self.newest = Some(key);
         self.disk_full = false;
         if self.acked.is_some_and(|acked| acked.broker_epoch != key.broker_epoch) {
-            // The broker has restarted, so earlier answers no longer count.
+            // The broker has restarted, so earlier probe responses no longer count.
             self.probed_before = None;
         }
         self.acked = Some(AckedOffsets { broker_epoch: key.broker_epoch, written, flushed, log_start });
-        (self.mark, self.last_span, self.joins_until) = (None, None, None);
+        self.mark = None;
+        self.last_span = None;
+        self.joins_until = None;
     }
 
     /// Records an ack. Within a subscription the offsets only rise, so a lower one is late and
@@ -130,7 +132,8 @@ impl ReplicaProgress {
         }
     }
 
-    /// Up to where its log counts, if it has reported that under its current broker epoch.
+    /// The replica's written or flushed offset, depending on `durability`. `None` if the replica has not reported under
+    /// its current broker epoch.
     pub fn counted(&self, durability: Durability) -> Option<Offset> {
         let acked = self.acked.filter(|a| a.broker_epoch == self.broker_epoch)?;
         Some(match durability {
@@ -139,8 +142,8 @@ impl ReplicaProgress {
         })
     }
 
-    /// The send time of the last probe that the replica answered as a follower of this leader.
-    /// `None` if it has not acked anything under its current broker epoch.
+    /// The send time of the last probe that the replica acknowledged as a follower of this leader. `None` if it has not
+    /// acked anything under its current broker epoch.
     pub fn followed(
         &self,
         durability: Durability,
@@ -150,7 +153,7 @@ impl ReplicaProgress {
         self.key.and_then(probed).max(self.probed_before)
     }
 
-    /// Its log start, if it has reported that under its current broker epoch.
+    /// The replica's log start offset, if the replica has reported that under its current broker epoch.
     pub fn log_start(&self) -> Option<Offset> {
         self.acked.filter(|a| a.broker_epoch == self.broker_epoch).map(|acked| acked.log_start)
     }
@@ -198,7 +201,7 @@ impl ReplicaProgress {
         self.joins_until.is_some_and(|until| now <= until)
     }
 
-    /// Whether it was caught up at most `lag` ago.
+    /// Whether the replica was caught up at most `lag` ago.
     pub fn is_caught_up(&self, now: MonotonicTime, lag: Duration) -> bool {
         self.last_caught_up.is_some_and(|at| now.since(at) <= lag)
     }

@@ -8,7 +8,7 @@ use super::{IsrProposal, IsrResponse, Leader, LeaderEffect};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FollowerTrouble {
     DiskFull,
-    /// It has not caught up for `replica.lag.time.max.ms`.
+    /// The follower has not caught up for `replica.lag.time.max.ms`.
     Lags,
 }
 
@@ -91,9 +91,9 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Proposes to remove followers from the ISR that have lagged for too long, whose disks are
-    /// full, or that the metadata does not allow in the ISR. They count until the controller has
-    /// confirmed it.
+    /// Proposes to remove followers from the ISR that have lagged for too long, whose disks are full, or that the
+    /// metadata does not allow in the ISR. These followers stay in the maximal ISR until the controller commits the
+    /// change.
     pub(super) fn shrink(&mut self, now: MonotonicTime, effects: &mut Vec<LeaderEffect>) {
         if self.isr.pending().is_some() {
             return;
@@ -126,13 +126,14 @@ impl Leader {
         effects: &mut Vec<LeaderEffect>,
     ) {
         if asked_on != self.isr.partition_epoch() {
-            // The metadata with the result has arrived before the answer.
+            // The metadata with the result has arrived before the response.
             return;
         }
-        let (retry, lifetime) = (now + self.settings.isr_retry, now + self.settings.isr_request_lifetime);
+        let retry = now + self.settings.isr_retry;
+        let lifetime = now + self.settings.isr_request_lifetime;
         match (response, self.isr.pending_mut()) {
             (_, None) => {}
-            // Both the leaving and the joining replicas count until the metadata shows the change.
+            // Both the leaving and the joining replicas stay in the maximal ISR until the metadata shows the change.
             // Proposing it again is harmless, and helps if the metadata never does.
             (IsrResponse::Committed, Some(pending)) => pending.resend_at = Some(lifetime),
             (IsrResponse::NotTaken, Some(pending)) => pending.resend_at = Some(retry),
@@ -146,23 +147,24 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Handles the controller's refusal of the pending proposal.
+    /// Handles the controller's rejection of the pending proposal.
     fn rejected(&mut self, now: MonotonicTime, error: ErrorCode) {
         let lifetime = self.settings.isr_request_lifetime;
         let Some(pending) = self.isr.pending_mut() else { return };
         match error {
             ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest | ErrorCode::OperationNotAttempted => {
                 if pending.unknown_at.is_some_and(|at| now.since(at) < lifetime) {
-                    // This answer is about the last copy of the request. An earlier copy without an
-                    // answer may still arrive and take effect, so the proposed replicas count until
-                    // that is impossible.
+                    // This response is about the last copy of the request. An earlier copy without a response may still
+                    // arrive and take effect, so the proposed replicas stay in the maximal ISR until that is
+                    // impossible.
                     pending.resend_at = Some(now + self.settings.isr_retry);
                     return;
                 }
                 let proposed = std::mem::take(&mut pending.proposed);
                 self.isr.abandon();
                 self.one_by_one = true;
-                let (until, me) = (now + self.settings.isr_retry, self.me);
+                let until = now + self.settings.isr_retry;
+                let me = self.me;
                 for replica in &mut self.replicas {
                     let joining = proposed.contains(&replica.broker) && !self.isr.committed().contains(&replica.broker);
                     if joining || replica.broker == me {
@@ -170,8 +172,8 @@ impl Leader {
                     }
                 }
             }
-            // The partition has changed, or this broker no longer leads it. Only the metadata can
-            // show how, and the proposed replicas count until it does.
+            // The partition has changed, or this broker no longer leads it. Only the metadata can show how, and the
+            // proposed replicas stay in the maximal ISR until it does.
             ErrorCode::FencedLeaderEpoch
             | ErrorCode::InvalidUpdateVersion
             | ErrorCode::NewLeaderElected

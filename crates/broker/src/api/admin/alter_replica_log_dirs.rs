@@ -12,7 +12,7 @@ use raftsman_types::{ErrorCode, TopicPartition};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// Begins or ends the moves. They go on after the answer.
+/// Starts or cancels replica moves. The moves continue after the response.
 pub async fn handle(
     ctx: &Context,
     request: AlterReplicaLogDirsRequest,
@@ -20,7 +20,9 @@ pub async fn handle(
 ) -> Result<AlterReplicaLogDirsResponse, CloseReason> {
     let wanted = directories(&request);
     let codes: Vec<ErrorCode> = if ctx.is_authorized(Operation::Alter, Resource::Cluster) {
-        let (replicas, asked, client) = (ctx.state.replicas.clone(), wanted.clone(), ctx.peer.address);
+        let replicas = ctx.state.replicas.clone();
+        let asked = wanted.clone();
+        let client = ctx.peer.address;
         let moving = move || {
             let one = |(replica, directory): &(TopicPartition, String)| {
                 let outcome = replicas.move_replica(replica, directory);
@@ -55,7 +57,7 @@ pub async fn handle(
     Ok(AlterReplicaLogDirsResponse { results, ..Default::default() })
 }
 
-/// The directory for each replica, ordered by replica. The last one counts if there are several.
+/// The requested directory for each replica, ordered by replica. If a replica is listed twice, the last entry applies.
 fn directories(request: &AlterReplicaLogDirsRequest) -> Vec<(TopicPartition, String)> {
     let mut wanted = BTreeMap::new();
     for directory in &request.dirs {

@@ -19,8 +19,8 @@ pub(super) struct NewValue<'a> {
     pub value: &'a str,
 }
 
-/// The first refusal among these values, if any. Only a broker knows its own log directories, so it
-/// checks them. Controllers only allow taking directories off the list.
+/// The first rejection among these values, if any. Only a broker knows its own log directories, so it checks them.
+/// Controllers only allow taking directories off the list.
 pub(super) fn rejected<'a>(
     ctx: &Context<impl Node>,
     mut values: impl Iterator<Item = NewValue<'a>>,
@@ -30,7 +30,7 @@ pub(super) fn rejected<'a>(
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {
             return None;
         }
-        // The controller checks this right too, but the answers below show which directories exist.
+        // The controller checks this permission too, but the errors below reveal which directories exist.
         if !ctx.authorizer().is_authorized(
             &node.metadata().load(),
             &ctx.caller,

@@ -20,7 +20,7 @@ use crate::api::metadata_lag::await_new_topics;
 use crate::api::{CloseReason, Context, Node};
 use crate::config::LogLevel;
 
-/// Answers from the cached image and this broker's own settings.
+/// Responds from the cached image and this broker's own settings.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeConfigsRequest,
@@ -30,7 +30,8 @@ pub async fn handle(
     let topics: Vec<_> = topics.map(|r| (Some(r.resource_name.clone()), TopicId::ZERO)).collect();
     await_new_topics(ctx, &topics).await;
     let image = ctx.state.metadata().load();
-    let (synonyms, documentation) = (request.include_synonyms, request.include_documentation);
+    let synonyms = request.include_synonyms;
+    let documentation = request.include_documentation;
     // The settings of a broker take about 60 KB, but a resource is named in four bytes. So a
     // repeated resource is not described again.
     let mut seen = HashSet::new();
@@ -121,14 +122,16 @@ impl<S: Node> Description<'_, S> {
         })
     }
 
-    /// The deleted topics that can be brought back, for `raftsman topics`: by id, each with its name,
-    /// its numbers of partitions and of lost ones, and the times of its deletion and expiry.
+    /// The deleted topics that can be undeleted, for `raftsman topics`: by id, each with its name, its numbers of
+    /// partitions and of lost ones, and the times of its deletion and expiry.
     fn deleted_topics(&self) -> Vec<Entry> {
         let may_describe = |name| self.ctx.permits(Operation::DescribeConfigs, Resource::Topic(name));
         let visible = self.image.deleted_topics.values().filter(|deleted| may_describe(&deleted.topic.name));
         let entries = visible.map(|deleted| {
-            let (topic, lost) = (&deleted.topic, deleted.lost_partitions().count());
-            let (deleted_ms, expires_ms) = (deleted.deleted_at.0, deleted.expires_at.0);
+            let topic = &deleted.topic;
+            let lost = deleted.lost_partitions().count();
+            let deleted_ms = deleted.deleted_at.0;
+            let expires_ms = deleted.expires_at.0;
             let value = format!("{} {} {lost} {deleted_ms} {expires_ms}", topic.name, topic.partitions.len());
             Entry { name: topic.id.to_string().into(), value: Some(value.into()), read_only: true, ..Entry::default() }
         });
@@ -140,13 +143,13 @@ impl<S: Node> Description<'_, S> {
         let layers = self.image.topic_setting_layers(topic, key, Some(config.node_id), &config.raw);
         let is_set = |layer: &&ResolvedConfig| layer.source != ConfigSource::DefaultConfig || key.default.is_some();
         let value = layers.first().filter(is_set).map(ResolvedConfig::topic_value);
-        // As in Kafka, a default only has a name if it comes from a broker setting.
+        // As in Kafka, a default is listed as a synonym only if it comes from a broker setting.
         let named =
             layers.iter().filter(|layer| layer.source != ConfigSource::DefaultConfig || !key.synonyms.is_empty());
         self.entry(Str::from(key.name), Some(key), value, named.collect())
     }
 
-    /// The group need not exist: it may be given settings before.
+    /// Describes a group's settings. The group need not exist, because it can be configured in advance.
     fn group(&self, name: &str) -> Result<Vec<Entry>, Outcome> {
         if name.is_empty() {
             return Err(invalid("Group name must not be empty".to_owned()));
@@ -207,7 +210,7 @@ impl<S: Node> Description<'_, S> {
             None => at_start().or_else(|| layers.first().map(|layer| layer.value.clone())),
         };
         let key = key_of(name);
-        // Settings that files cannot set have no default in Kafka.
+        // Dynamic-only settings have no default in Kafka.
         let has_default = key.is_none_or(|key| key.update != ConfigUpdate::OnlyRunning);
         let named = layers.iter().filter(|layer| layer.source != ConfigSource::DefaultConfig || has_default);
         self.entry(Str::copy_from(name), key, value, named.collect())

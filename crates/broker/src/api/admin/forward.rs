@@ -26,10 +26,10 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
-    /// The response for these results. There is one for each item of the request, in order.
+    /// Builds the response from `results`, which has one result for each item of the request, in order.
     fn responded(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
-    /// The reason if this node does not even forward the request.
+    /// The error if this node rejects the request without forwarding it.
     fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         None
     }
@@ -112,10 +112,10 @@ pub(crate) async fn ask<R: Forwarded>(
     Ok(Ok(response))
 }
 
-/// Whether this node relies on the controller to check the caller's rights.
+/// Whether this node relies on the controller to check the caller's permissions.
 ///
 /// # Errors
-/// It does, and the controller may be of a release that would allow everything.
+/// The caller needs authorization, but the controller may run a release without ACLs, which would allow everything.
 pub(super) fn needs_authorizer(
     authorizer: &Authorizer,
     image: &MetadataImage,
@@ -132,7 +132,7 @@ pub(super) fn needs_authorizer(
     Ok(is_needed)
 }
 
-/// Asks the active controller. Returns the version of the metadata that has the change, too.
+/// Sends a request to the active controller. Returns the response and the metadata version that contains the change.
 ///
 /// # Errors
 /// The active controller does not support the version.
@@ -152,7 +152,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         ..caller_to_pb(caller)
     };
     let released = request.released_form(version);
-    // Leaves room for the fields that the gRPC client fills in.
+    // The extra 1024 bytes cover the fields that the gRPC client fills in.
     let size = forwarded.encoded_len().max(released.as_ref().map_or(0, Operation::encoded_len)) + 1024;
     if size > MAX_CONTROLLER_REQUEST_BYTES {
         let message = format!(

@@ -41,8 +41,8 @@ use super::schemas_topic;
 use super::stores::{self, Changes};
 use crate::api::{Context, Node};
 
-/// Makes a listener's table from its own lines and those that brokers and controllers share. Each
-/// has its own for CreateTopics and DeleteTopics, because controllers lack the oldest versions.
+/// Builds a listener's API table from its own entries and the entries that brokers and controllers share. CreateTopics
+/// and DeleteTopics are not shared, because controllers lack the oldest versions.
 macro_rules! with_forwarded {
     ($($own:expr,)*) => {
         &[
@@ -171,7 +171,8 @@ impl Forwarded for AlterConfigsRequest {
     fn responded(&self, _version: i16, results: Results<'_>) -> AlterConfigsResponse {
         let responses = self.resources.iter().zip(results).map(|(resource, result)| {
             let (error_code, error_message) = outcome(result);
-            let (resource_type, resource_name) = (resource.resource_type, resource.resource_name.clone());
+            let resource_type = resource.resource_type;
+            let resource_name = resource.resource_name.clone();
             replacing::AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
         });
         AlterConfigsResponse { responses: responses.collect(), ..Default::default() }
@@ -180,7 +181,8 @@ impl Forwarded for AlterConfigsRequest {
     fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         let changes = self.resources.iter().flat_map(|resource| resource.configs.iter().map(move |c| (resource, c)));
         let values = changes.filter_map(|(resource, change)| {
-            let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
+            let resource_type = resource.resource_type;
+            let resource = &*resource.resource_name;
             Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
         });
         let all = self.resources.iter().map(|resource| Changes {
@@ -207,7 +209,8 @@ impl Forwarded for IncrementalAlterConfigsRequest {
     fn responded(&self, _version: i16, results: Results<'_>) -> IncrementalAlterConfigsResponse {
         let responses = self.resources.iter().zip(results).map(|(resource, result)| {
             let (error_code, error_message) = outcome(result);
-            let (resource_type, resource_name) = (resource.resource_type, resource.resource_name.clone());
+            let resource_type = resource.resource_type;
+            let resource_name = resource.resource_name.clone();
             AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
         });
         IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
@@ -219,7 +222,8 @@ impl Forwarded for IncrementalAlterConfigsRequest {
         let changes = self.resources.iter().flat_map(|resource| resource.configs.iter().map(move |c| (resource, c)));
         let values =
             changes.filter(|(_, change)| change.config_operation != SUBTRACT).filter_map(|(resource, change)| {
-                let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
+                let resource_type = resource.resource_type;
+                let resource = &*resource.resource_name;
                 Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
             });
         let all = self.resources.iter().map(|resource| Changes {

@@ -51,7 +51,7 @@ pub async fn handle(
 
 fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, validate_only: bool) -> Result<(), Outcome> {
     let invalid = |message: String| Outcome::of(ErrorCode::InvalidRequest, message);
-    // In Kafka, controllers require a different right than brokers.
+    // In Kafka, controllers require a different permission than brokers.
     let operation = if ctx.state.is_controller() { Operation::ClusterAction } else { Operation::AlterConfigs };
     if !ctx.is_authorized(operation, Resource::Cluster) {
         return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.rejection_message()));
@@ -77,7 +77,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
         let missing = changes.iter().find(|(name, _)| known.iter().all(|(known, _)| known != name));
         return missing.map_or(Ok(()), |(name, _)| Err(unknown(name)));
     }
-    // Before the change, which may silence the audit log.
+    // The audit line is written first, because the new levels may silence the audit log.
     crate::audit::write(ctx.authorizer(), &ctx.caller, "changing", || format!("set log levels {changes:?}"));
     loggers.alter(&changes).map_err(|error| unknown(&error.0))?;
     tracing::info!(client = %ctx.peer.address, "log levels were changed");

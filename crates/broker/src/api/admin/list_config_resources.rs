@@ -21,7 +21,7 @@ const ALL_TYPES: &[ConfigResourceType] = &[
 
 rejectable!(ListConfigResourcesRequest, Cluster, ListConfigResourcesResponse {});
 
-/// Answers from the cached image. Lists all types unless the client names some.
+/// Responds from the cached image. Lists all types unless the client names some.
 pub async fn handle(
     ctx: &Context,
     request: ListConfigResourcesRequest,

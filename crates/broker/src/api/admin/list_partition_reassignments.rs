@@ -20,7 +20,7 @@ rejectable!(
     ListPartitionReassignmentsResponse { error_message: Some(CLUSTER_REJECTION.into()) }
 );
 
-/// Answers from the cached image. As in Kafka, unknown partitions are left out.
+/// Responds from the cached image. As in Kafka, unknown partitions are left out.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: ListPartitionReassignmentsRequest,
@@ -44,7 +44,7 @@ pub async fn handle(
     Ok(ListPartitionReassignmentsResponse { topics, ..Default::default() })
 }
 
-/// Those of a topic's partitions that are being moved, if there are any.
+/// The topic's ongoing reassignments, or `None` if there are none.
 fn ongoing<'a>(
     name: &str,
     partitions: impl Iterator<Item = (&'a i32, &'a Arc<PartitionImage>)>,

@@ -75,7 +75,8 @@ pub(super) fn alter_configs(request: &AlterConfigsRequest) -> Operation {
             })
             .collect(),
     });
-    let (resources, validate_only) = (resources.collect(), request.validate_only);
+    let resources = resources.collect();
+    let validate_only = request.validate_only;
     Operation::AlterConfigs(pb::AlterConfigs { resources, validate_only, incremental: false })
 }
 
@@ -93,6 +94,7 @@ pub(super) fn incremental_alter_configs(request: &IncrementalAlterConfigsRequest
             })
             .collect(),
     });
-    let (resources, validate_only) = (resources.collect(), request.validate_only);
+    let resources = resources.collect();
+    let validate_only = request.validate_only;
     Operation::AlterConfigs(pb::AlterConfigs { resources, validate_only, incremental: true })
 }

@@ -28,7 +28,7 @@ pub(super) fn rejected_partitions(ctx: &Context<impl Node>, request: &CreatePart
     rejected(ctx, is_named, ErrorCode::PolicyViolation, "needs exactly one partition")
 }
 
-/// For the request that deletes all settings that it does not name.
+/// Checks an AlterConfigs request. It must include `cleanup.policy`, because it deletes the settings that it omits.
 pub(super) fn rejected_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
     let mut resources = request.resources.iter().filter(|it| is_topic(it.resource_type, &it.resource_name));
     let is_harmful = resources.any(|resource| {

@@ -9,7 +9,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Context, Node};
 use crate::config::altered_stores;
 
-/// The settings that a request names for one resource. One without a value is deleted.
+/// The settings that a request names for one resource. A setting without a value is deleted.
 pub(super) struct Changes<'a> {
     pub resource_type: i8,
     pub resource: &'a str,
@@ -18,15 +18,16 @@ pub(super) struct Changes<'a> {
     pub replaces_all: bool,
 }
 
-/// The refusal if this broker could not use the stores. Only the broker can read its files. It
-/// blocks while it does, and does so once for a request.
+/// Returns an error if this broker cannot use the requested stores. The controller cannot check this, because only the
+/// broker can read its files. Blocks while reading them, at most once per request.
 pub(super) fn rejected<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
     let config = ctx.state.config();
-    let (stores, own_id) = (config.stores.as_ref()?, config.node_id.to_string());
+    let stores = config.stores.as_ref()?;
+    let own_id = config.node_id.to_string();
     let changes = all.find(|c| c.resource_type == ConfigResourceType::Broker.code() && c.resource == own_id)?;
     let named: Vec<_> = changes.values.into_iter().filter(|(key, _)| listener::is_store(key)).collect();
     let image = ctx.state.metadata().load();
-    // The controller refuses the others, and no file is opened for them.
+    // No file is opened for an unauthorized or invalid request, which the controller will reject.
     let is_allowed = ctx.authorizer().permits(&image, &ctx.caller, Operation::AlterConfigs, Resource::Cluster);
     let is_valid = |(key, value): &(&str, Option<&str>)| {
         value.is_none_or(|value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Broker).is_ok())

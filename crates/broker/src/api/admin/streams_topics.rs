@@ -15,7 +15,7 @@ use crate::cluster::{ControllerClient, MetadataCache};
 use crate::coordinator::TopicCreator;
 use crate::schemas::OwnTopicCreator;
 
-/// The version of the request: the newest without settings in the answer.
+/// The newest version whose response does not list the topic's settings.
 const CREATE_TOPICS_VERSION: i16 = 4;
 const TIMEOUT: Duration = Duration::from_secs(5);
 

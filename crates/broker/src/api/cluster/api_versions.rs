@@ -12,11 +12,10 @@ use raftsman_types::ErrorCode;
 
 use crate::api::{CloseReason, Context, Node};
 
-/// From this version on a supported feature may start at level 0. Earlier clients refuse that
-/// (KIP-584).
+/// From this version on a supported feature may start at level 0. Earlier clients reject that (KIP-584).
 const FEATURE_LEVEL_ZERO_FROM: i16 = 4;
 
-/// Answers with the table, or with an error if the client expected another broker or cluster.
+/// Responds with the supported APIs and features, or with an error if the client expected another broker or cluster.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: ApiVersionsRequest,
@@ -29,7 +28,7 @@ pub async fn handle(
     }
     if version >= 3 {
         let software = [&request.client_software_name, &request.client_software_version].map(|text| Arc::from(&**text));
-        // A repeated request does not change the name.
+        // The connection keeps the software name and version of its first request.
         let _ = ctx.software.set(software.into());
     }
     let cluster_id = ctx.state.cluster_id();
@@ -43,8 +42,8 @@ pub async fn handle(
     Ok(table(&*ctx.state, version))
 }
 
-/// The answer to a request in an unknown version: an error in version 0, with the supported
-/// versions of ApiVersions, so that the client can ask again (KIP-511).
+/// The response to a request in an unknown version: an error in version 0, with the supported versions of ApiVersions,
+/// so that the client can ask again (KIP-511).
 pub(crate) fn unsupported_version(min_version: i16, max_version: i16) -> ApiVersionsResponse {
     let api_keys = vec![api_version(ApiKey::ApiVersions, min_version, max_version)];
     ApiVersionsResponse { api_keys, ..rejection(ErrorCode::UnsupportedVersion) }

@@ -13,7 +13,7 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// The most entries in each list of the response. The counts include the others.
+/// The maximum length of each list in the response. The counts also include unlisted entries.
 const MAX_LISTED: usize = 100;
 
 pub async fn handle(
@@ -25,7 +25,8 @@ pub async fn handle(
         let error_code = ErrorCode::ClusterAuthorizationFailed.code();
         return Ok(DescribeIntegrityResponse { error_code, ..Default::default() });
     }
-    let (mut status, scrub) = (ctx.state.replicas.integrity_status(), ctx.state.replicas.scrub_status());
+    let mut status = ctx.state.replicas.integrity_status();
+    let scrub = ctx.state.replicas.scrub_status();
     status.findings.sort_by_key(|finding| Reverse(finding.is_unrecoverable));
     let image = ctx.state.metadata.load();
     let topics = request.counts_hidden_topics.then(|| image.topics.values()).into_iter().flatten();

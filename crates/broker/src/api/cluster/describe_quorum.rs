@@ -141,7 +141,7 @@ fn leader_epoch(image: &MetadataImage) -> i32 {
     i32::try_from(active_since).unwrap_or(i32::MAX)
 }
 
-/// The controllers without a vote, and the brokers. They follow the metadata.
+/// The observers of the metadata log: non-voting controllers and unfenced brokers.
 fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<ReplicaState> {
     let now_ms = now_ms();
     let learners = quorum.members.iter().filter(|member| !member.voter && !is_forgotten(member, quorum));
@@ -168,7 +168,7 @@ fn is_forgotten(member: &QuorumMember, quorum: &DescribeQuorumReply) -> bool {
 
 fn observer(id: BrokerId, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {
     let Some(position) = quorum.brokers.iter().find(|position| position.broker_id == id.0) else {
-        // The controller has not heard this broker yet, or is of a version that does not report it.
+        // The controller has no heartbeat from this broker yet, or is too old to report the positions of brokers.
         return ReplicaState { replica_id: id.0, log_end_offset: -1, ..Default::default() };
     };
     let heard = now_ms.saturating_sub_unsigned(position.ms_since_heartbeat);

@@ -21,7 +21,7 @@ use crate::api::{CloseReason, Context};
 /// `max.request.partition.size.limit`.
 const MAX_PARTITIONS: usize = 2000;
 
-/// Answers from the cached image, after new topics are in it. Topics are sorted by name.
+/// Responds from the cached image, after waiting for newly created topics to appear in it. Topics are sorted by name.
 pub async fn handle(
     ctx: &Context,
     request: DescribeTopicPartitionsRequest,

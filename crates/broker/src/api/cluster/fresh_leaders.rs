@@ -18,9 +18,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Delays the metadata for a client that asks about these topics again.
 ///
-/// Usually such a client has just lost a leader, and asks faster than a new one can be elected. If
-/// the answer still names the old leader, librdkafka does not ask again for a second. So the answer
-/// waits, for a limited time, until a leader that this broker has also lost is replaced.
+/// Usually such a client has just lost a leader, and asks faster than a new one can be elected. If the response still
+/// names the old leader, librdkafka does not ask again for a second. So the response waits, for a limited time, until a
+/// leader that this broker has also lost is replaced.
 pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, TopicId)]) -> Arc<MetadataImage> {
     let mut images = ctx.state.metadata.subscribe();
     let mut image = images.borrow_and_update().clone();
@@ -41,7 +41,7 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }
-        // After the first wait it is clear whether a leader is lost.
+        // The first wait is short, and only gives this broker time to notice a lost leader.
         let next_look = if asked_at.elapsed() < GLANCE { GLANCE } else { limit };
         if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();

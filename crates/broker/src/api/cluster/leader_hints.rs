@@ -7,8 +7,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
 use crate::api::Context;
 
-/// Tells a client that is refused which broker leads now (KIP-951), so that it does not have to ask
-/// for metadata first.
+/// Adds the current leader to error responses (KIP-951), so that the client does not have to ask for metadata first.
 pub struct LeaderHints<'a> {
     image: &'a MetadataImage,
     listener: &'a str,
@@ -34,8 +33,8 @@ impl<'a> LeaderHints<'a> {
         LeaderHints { image, listener: &ctx.peer.listener, this_broker, wanted, leaders: BTreeMap::new() }
     }
 
-    /// The partition's leader, if the client can be sent to it. This broker is never returned,
-    /// whatever the metadata says, because it has just refused the client.
+    /// The partition's leader, if the client can be sent to it. This broker is never returned, whatever the metadata
+    /// says, because it has just rejected the client's request.
     pub fn leader_of(&mut self, at: TopicIdPartition) -> Option<(BrokerId, LeaderEpoch)> {
         let partition = self.image.partition(at).filter(|_| self.wanted)?;
         let leader = partition.leader.filter(|leader| *leader != self.this_broker)?;

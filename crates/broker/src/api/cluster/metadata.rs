@@ -21,10 +21,10 @@ use crate::api::{CloseReason, Context};
 
 /// From this version on clients know LISTENER_NOT_FOUND.
 const LISTENER_NOT_FOUND_FROM: i16 = 6;
-/// From this version on a topic's name may be null in answers.
+/// From this version on a topic's name may be null in responses.
 const NULL_NAME_FROM: i16 = 12;
 
-/// Answers from the cached image. Waits for topics that it creates and for new ones.
+/// Responds from the cached image. Waits for topics that it creates and for new ones.
 pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, CloseReason> {
     let wanted = request.topics.filter(|topics| version > 0 || !topics.is_empty());
     let named = wanted.iter().flatten().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
@@ -42,7 +42,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         }
     }
     if wanted.is_some() {
-        // The wait for leaders would show that a hidden topic exists.
+        // Unauthorized topics are excluded, because a wait for their leaders would reveal that they exist.
         named.retain(|(name, _)| {
             name.as_ref().is_none_or(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
         });
@@ -55,7 +55,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| response.listed(t)).collect(),
         Some(wanted) => {
             let mut seen = HashSet::with_capacity(wanted.len());
-            // If a request has an id, its name is ignored, also when repeated topics are removed.
+            // A topic with an id is identified by that id alone, so duplicates with different names are removed too.
             let key = |topic: &MetadataRequestTopic| match topic.topic_id.is_zero() {
                 true => (topic.name.clone(), topic.topic_id),
                 false => (None, topic.topic_id),
@@ -91,10 +91,10 @@ fn may_create(ctx: &Context, name: &str) -> bool {
     ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
-/// The brokers that a client can use, and those that were lost a moment ago. librdkafka removes a
-/// broker that is not listed while it still moves its partitions to new leaders, and these then
-/// wait almost a second for the next answer. A broker that stops in a controlled way is left out at
-/// once, because its leaderships have already moved.
+/// The brokers that a client can use, and those that were lost a moment ago. librdkafka removes a broker that is not
+/// listed while it still moves its partitions to new leaders, and those partitions then wait almost a second for the
+/// next response. A broker that stops in a controlled way is left out immediately, because its leaderships have already
+/// moved.
 fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker> {
     let just_lost = |id| ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS);
     view.brokers()

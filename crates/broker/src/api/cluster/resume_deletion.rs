@@ -11,7 +11,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 use crate::deletion::{self, Finding};
 
-/// How long a request that only lists waits for the active controller. Health checks allow more.
+/// How long a `validate_only` request waits for the active controller. Shorter than the timeout of health checks.
 const LIST_TIMEOUT: Duration = Duration::from_millis(700);
 
 pub async fn handle(
@@ -30,7 +30,7 @@ pub async fn handle(
         return Ok(failure(ErrorCode::ClusterAuthorizationFailed, message));
     }
     let findings = if request.validate_only {
-        // Without a controller, the broker reports what it knew when it last had one.
+        // If no controller is reachable, the broker reports the suspensions that it last knew of.
         if let Err(error) = deletion::exchange(&ctx.state, LIST_TIMEOUT).await {
             tracing::debug!("the list of suspensions may be outdated: {error}");
         }

@@ -36,9 +36,10 @@ pub async fn handle(
     let Some(topic_id) = found else {
         return Ok(failure(ErrorCode::UnknownTopicOrPartition, format!("{topic}-{partition} does not exist.")));
     };
-    let (replicas, at) = (ctx.state.replicas.clone(), TopicIdPartition { topic_id, partition });
+    let replicas = ctx.state.replicas.clone();
+    let at = TopicIdPartition { topic_id, partition };
     ctx.audit(|| format!("skip corrupt records of {topic}-{partition} at offsets {start_offset}-{}", end_offset - 1));
-    // A task of its own, so that the end of the connection does not interrupt the repair.
+    // The repair runs in a separate task, so that closing the connection does not cancel it.
     let skipping = tokio::spawn(async move { replicas.skip_corrupt(at, start_offset..end_offset).await });
     let Ok(outcome) = skipping.await else {
         return Ok(failure(ErrorCode::BrokerNotAvailable, "The broker is stopping.".to_owned()));

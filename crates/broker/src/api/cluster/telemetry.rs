@@ -17,7 +17,7 @@ use crate::telemetry::{MAX_REPORT_BYTES, ReportingClient, Subscription};
 /// The codecs that reports may use, the best first.
 const CODECS: [Compression; 4] = [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
 
-/// Tells a client what is wanted of it, and gives it an id if it has none.
+/// Returns the client's metrics subscription, and assigns a client instance id if the client has none.
 pub async fn subscriptions(
     ctx: &Context,
     request: GetTelemetrySubscriptionsRequest,
@@ -39,7 +39,7 @@ pub async fn subscriptions(
     })
 }
 
-/// Takes a client's report.
+/// Accepts the metrics that a client pushes.
 pub async fn push(
     ctx: &Context,
     request: PushTelemetryRequest,
@@ -47,8 +47,8 @@ pub async fn push(
 ) -> Result<PushTelemetryResponse, CloseReason> {
     let client = client(ctx, request.client_instance_id);
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);
-    let (subscription, report) =
-        ((request.subscription_id, request.terminating), (request.compression_type, &request.metrics));
+    let subscription = (request.subscription_id, request.terminating);
+    let report = (request.compression_type, &request.metrics);
     let pushed = ctx.state.client_metrics.push(&client, &wanted, subscription, report);
     let error_code = pushed.err().unwrap_or(ErrorCode::None).code();
     Ok(PushTelemetryResponse { error_code, ..Default::default() })

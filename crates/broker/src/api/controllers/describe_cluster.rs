@@ -14,8 +14,7 @@ use crate::api::{CloseReason, Context, Node};
 
 rejectable!(DescribeClusterRequest, Cluster, |_request, _version, error| Ok(rejected(error, "Authorization failed.")));
 
-/// Lists the controllers as this one knows them, also while none is active. As in Kafka, this needs
-/// the right to alter the cluster.
+/// Lists the controllers known to this node, even while none is active. As in Kafka, requires Alter on the cluster.
 pub(super) async fn handle(
     ctx: &Context<ControllerNode>,
     request: DescribeClusterRequest,
@@ -30,15 +29,18 @@ pub(super) async fn handle(
     };
     let controller = |member: &QuorumMember| {
         let (host, port) = address_of(member)?;
-        let (broker_id, port) = (member.node_id, i32::from(port));
+        let broker_id = member.node_id;
+        let port = i32::from(port);
         Some(DescribeClusterBroker { broker_id, host, port, ..Default::default() })
     };
     let config = ctx.state.config();
     let (controller_id, brokers) = match config.listeners.iter().skip(1).find(|it| it.name == ctx.peer.listener) {
-        // The quorum knows only the addresses of the first listener. This controller forwards requests.
+        // The quorum stores only the addresses of the first listener. On other listeners, this controller lists only
+        // itself, and forwards requests to the active controller.
         Some(own) => {
-            let (broker_id, host, port) =
-                (config.node_id.0, Str::copy_from(&own.advertised_host), own.advertised_port.into());
+            let broker_id = config.node_id.0;
+            let host = Str::copy_from(&own.advertised_host);
+            let port = own.advertised_port.into();
             (broker_id, vec![DescribeClusterBroker { broker_id, host, port, ..Default::default() }])
         }
         None => (quorum.active_controller.unwrap_or(-1), quorum.members.iter().filter_map(controller).collect()),

@@ -19,8 +19,8 @@ pub struct ControllerNode {
 }
 
 impl ControllerNode {
-    /// `metadata` gets the images that the controller has applied. `config` has the node's
-    /// settings, and in `controller_endpoints` the controllers, this one first.
+    /// `metadata` receives the images that the controller has applied. `config.controller_endpoints` lists this
+    /// controller first.
     pub fn new(config: BrokerConfig, metadata: MetadataCache) -> ControllerNode {
         ControllerNode { config, metadata, controller: OnceLock::new(), requests: RequestMetrics::default() }
     }
@@ -51,8 +51,8 @@ impl Node for ControllerNode {
             // These requests come from no broker, so there is no registration to check.
             let broker_status =
                 BrokerStatus::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
-            let (endpoints, security) =
-                (self.config.controller_endpoints.clone(), self.config.controller_security.clone());
+            let endpoints = self.config.controller_endpoints.clone();
+            let security = self.config.controller_security.clone();
             ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, security)
         })
     }

@@ -31,7 +31,8 @@ pub async fn handle(
     _: i16,
 ) -> Result<DeleteRecordsResponse, CloseReason> {
     let image = ctx.state.metadata.load();
-    let (begins, timeout) = (Instant::now(), Duration::from_millis(request.timeout_ms.max(0) as u64));
+    let begins = Instant::now();
+    let timeout = Duration::from_millis(request.timeout_ms.max(0) as u64);
     let mut begun = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let mut deletions = Vec::with_capacity(topic.partitions.len());
@@ -42,12 +43,19 @@ pub async fn handle(
                 // of a record that it has just written.
                 ctx.state.replicas.acked_committed(at, begins + COMMIT_TIMEOUT).await;
             }
-            let delete = |at| ctx.state.replicas.delete_records(at, asked.offset).map_err(|error| error.error_code());
-            let partition = asked.partition_index;
-            let at = found.unwrap_or(TopicIdPartition { topic_id: Default::default(), partition });
-            deletions.push(Deletion { at, outcome: found.and_then(delete) });
+            let deletion = match found {
+                Ok(at) => {
+                    let deleted = ctx.state.replicas.delete_records(at, asked.offset);
+                    Deletion { at, outcome: deleted.map_err(|error| error.error_code()) }
+                }
+                Err(code) => {
+                    let at = TopicIdPartition { topic_id: Default::default(), partition: asked.partition_index };
+                    Deletion { at, outcome: Err(code) }
+                }
+            };
+            deletions.push(deletion);
         }
-        // The leader's records are gone, even if the followers do not confirm it.
+        // The deletion is audited now, because the leader's records are gone even if the followers never confirm it.
         let cut: Vec<i32> = deletions.iter().filter(|it| it.outcome.is_ok()).map(|it| it.at.partition).collect();
         if !cut.is_empty() {
             ctx.audit(|| format!("deleted records of topic {} in the partitions {cut:?}", topic.name));

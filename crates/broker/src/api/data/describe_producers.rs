@@ -15,16 +15,15 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 
-/// Answers for each partition separately. As in Kafka, followers answer too: clients ask the leader
-/// unless they are told to ask another replica.
+/// Responds for each partition separately. As in Kafka, followers respond too: clients ask the leader unless they are
+/// told to ask another replica.
 pub async fn handle(
     ctx: &Context,
     request: DescribeProducersRequest,
     _version: i16,
 ) -> Result<DescribeProducersResponse, CloseReason> {
     let topics = request.topics.into_iter().map(|topic| {
-        // A log may remember 10,000 producers, but a partition is named in four bytes. So a
-        // repeated partition is not described again.
+        // Duplicate partitions are removed to bound the response: four request bytes can return 10,000 producers.
         let partitions: BTreeSet<i32> = topic.partition_indexes.into_iter().collect();
         let partitions = partitions.into_iter().map(|partition| describe(ctx, &topic.name, partition));
         DescribedProducersTopic { partitions: partitions.collect(), name: topic.name }

@@ -17,7 +17,7 @@ pub(crate) struct Conversion {
     pub isolation: Isolation,
 }
 
-/// The format a Fetch version is answered in, if it is not that of the log.
+/// The legacy message format that this Fetch version requires, or `None` if no down-conversion is needed.
 pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
     match version {
         ..=1 => Some(LegacyFormat::V0),
@@ -26,8 +26,8 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
     }
 }
 
-/// Checks whether the topic serves consumers of this version. With `message.downconversion.enable`
-/// off, consumers that need a conversion are refused.
+/// Checks whether the topic serves consumers of this version. With `message.downconversion.enable` off, consumers that
+/// need a conversion are rejected.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_rejected = format_of(version).is_some()
         && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
@@ -62,14 +62,14 @@ pub(crate) async fn convert(
             isolation: terms.isolation,
         };
         let next = ctx.state.replicas.fetched(at, read).await.map_err(|error| error.error_code())?;
-        (fetched.chunks, fetched.next_offset) = (next.chunks, next.next_offset);
+        fetched.chunks = next.chunks;
+        fetched.next_offset = next.next_offset;
     }
     fetched.chunks = [converter.into_bytes()].into();
     Ok(fetched)
 }
 
-/// The answer ends where a batch cannot be converted. That is only an error if the answer would be
-/// empty.
+/// Converts batches until the converter is full or a batch fails. A failure is returned only if nothing was converted.
 fn push(converter: &mut DownConverter, chunks: impl IntoIterator<Item = Bytes>) -> Result<(), ErrorCode> {
     for chunk in chunks {
         for batch in split_batches(chunk, false) {

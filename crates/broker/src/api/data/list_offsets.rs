@@ -15,26 +15,23 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 
-/// From this version on the answer contains the epoch of the record (KIP-320).
+/// From this version on the response contains the epoch of the record (KIP-320).
 const LEADER_EPOCH_FROM: i16 = 4;
 
-/// Before this version the answer is a list of offsets at which segments start (Kafka before
-/// 0.10.1).
+/// Before this version the response is a list of offsets at which segments start (Kafka before 0.10.1).
 const TIMESTAMPS_FROM: i16 = 1;
-/// The most offsets in such a list.
+/// The maximum number of offsets per partition in a version 0 response.
 const MAX_OLD_STYLE_OFFSETS: usize = 10_000;
 
-/// The longest time that a whole request waits for the commit of records that producers have been
-/// told are written.
+/// The maximum time that a request waits for records acknowledged with acks=1 to be committed.
 pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How many partitions of a request are searched at the same time. Each may wait for the bucket.
+/// How many partitions of a request are searched at the same time. Each may wait for object storage.
 const LOOKUPS_AT_ONCE: usize = 8;
 
-/// The replica id of tools that compare replicas (`DEBUGGING_REPLICA_ID`). Followers answer them
-/// too.
+/// The replica id of tools that compare replicas (`DEBUGGING_REPLICA_ID`). Followers serve these tools too.
 const DEBUGGER: i32 = -2;
-/// The timestamps that ask for the start of the log. They do not have to wait for commits.
+/// The timestamps that ask for the start of the log. These lookups do not have to wait for commits.
 const EARLIEST: [i64; 2] = [-2, -4];
 
 /// The lowest version that supports a special timestamp. Earlier ones get UNSUPPORTED_VERSION, as
@@ -69,7 +66,6 @@ impl ListParameters {
     }
 }
 
-/// Answers for every partition on its own.
 pub async fn handle(
     ctx: &Context,
     request: ListOffsetsRequest,
@@ -149,7 +145,7 @@ async fn list(
     listed.map_err(|error| as_known_in(terms.version, error.error_code()))
 }
 
-/// Answers in the form before Kafka 0.10.1: the segments that were last written to before a time.
+/// Serves version 0 (Kafka before 0.10.1): lists the offsets of the segments last modified before the timestamp.
 async fn list_segments(
     ctx: &Context,
     topic: &str,
@@ -162,7 +158,8 @@ async fn list_segments(
     let at = find(ctx, topic, asked)?;
     terms.await_commits(ctx, at, asked).await;
     let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
-    let (replicas, timestamp) = (ctx.state.replicas.clone(), asked.timestamp);
+    let replicas = ctx.state.replicas.clone();
+    let timestamp = asked.timestamp;
     let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, offsets_max));
     // If the task does not run, the broker is stopping.
     let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
@@ -182,7 +179,7 @@ fn find(ctx: &Context, topic: &str, asked: &ListOffsetsPartition) -> Result<Topi
 /// The error code, or a similar one that older clients know.
 fn as_known_in(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
-        // KIP-207.
+        // OFFSET_NOT_AVAILABLE was added in version 5 (KIP-207).
         ErrorCode::OffsetNotAvailable if version < 5 => ErrorCode::LeaderNotAvailable,
         code => code,
     }

@@ -14,11 +14,10 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 
-/// How long a request waits for epochs that only the bucket has. The client asks again for those
-/// partitions, and goes on with the others meanwhile.
+/// How long a request waits for epochs that are only in object storage. The client retries the partitions that time
+/// out, and continues with the other partitions meanwhile.
 const BUCKET_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Answers for every partition on its own.
 pub async fn handle(
     ctx: &Context,
     request: OffsetForLeaderEpochRequest,

@@ -30,10 +30,10 @@ const V2_ONLY_FROM: i16 = 3;
 const STORAGE_ERROR_FROM: i16 = 4;
 /// From this version on zstd may be used (KIP-110).
 const ZSTD_FROM: i16 = 7;
-/// From this version on an answer can say who leads instead (KIP-951).
+/// From this version on a response can name the current leader (KIP-951).
 const LEADER_HINTS_FROM: i16 = 10;
-/// How long a request appends before the other connections of its thread are served. Its size is no
-/// measure: a few kilobytes may unpack to 64 MiB, for each partition.
+/// How long a request may append before it yields to the other connections of its thread. The limit is a time rather
+/// than a size, because a few kilobytes may decompress to 64 MiB for each partition.
 const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
 /// The parameters that apply to all partitions of a request.
@@ -63,19 +63,19 @@ struct Admitted {
 /// The outcome for one partition of the request.
 struct Append {
     at: TopicIdPartition,
-    /// The header as it came; `None` for messages of the formats before v2.
+    /// The header as received; `None` for messages of the formats before v2.
     batch: Option<BatchHeader>,
     outcome: Result<Appended, AppendRejection>,
 }
 
 impl Topic {
-    /// The key under which a connection remembers a partition's refused batches.
+    /// The key under which a connection remembers a partition's rejected batches.
     fn partition(&self, index: i32) -> (&str, Uuid, i32) {
         (&self.name, self.topic_id, index)
     }
 }
 
-/// Answers a produce request; with acks=0 there is no response.
+/// Handles a produce request; with acks=0 there is no response.
 ///
 /// # Errors
 /// Ends the connection when an acks=0 request fails: there is no other way to tell such a client (as in Kafka).
@@ -97,7 +97,7 @@ pub async fn handle(
         true => append_all(ctx, request.topic_data, terms, &transactions, None).await,
         false => Box::pin(append_in_turn(ctx, request, terms)).await,
     };
-    // Records that only a stopping broker has are lost when its leaderships move.
+    // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
     if acks == Some(Acks::All) || is_leader_stopping {
         for topic in &mut topics {
@@ -134,7 +134,7 @@ pub async fn handle(
 /// to a transaction.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
-    // The requests before may have begun the transaction.
+    // The transaction state is looked up again, because earlier requests may have begun the transaction.
     let mut transactions = Transactions::of(ctx, &request, terms.version);
     transactions.ask(ctx, terms.version).await;
     append_all(ctx, request.topic_data, terms, &transactions, Some(turn)).await
@@ -151,12 +151,13 @@ async fn append_all<'a>(
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
     let mut validation = Validation::of_request(terms.arrived);
-    let (mut yield_at, mut held) = (None, HeldWakes::begin());
+    let mut yield_at = None;
+    let mut held = HeldWakes::begin();
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
-        // Detaching the names releases the frame, so that records that are its only owner are
-        // written in place.
+        // Copying the name drops its reference to the request frame. Records that solely own the frame are modified in
+        // place.
         let name = data.name.detached();
         drop(data.name);
         let appends = Vec::with_capacity(data.partition_data.len());
@@ -167,7 +168,8 @@ async fn append_all<'a>(
                 drop(held);
                 keep_turn(ctx, &mut turn).await;
                 tokio::task::yield_now().await;
-                (yield_at, held) = (Some(Instant::now() + APPEND_BUDGET), HeldWakes::begin());
+                yield_at = Some(Instant::now() + APPEND_BUDGET);
+                held = HeldWakes::begin();
             }
             let at =
                 TopicIdPartition { topic_id: target.unwrap_or(TopicId(topic.topic_id)), partition: partition.index };
@@ -175,14 +177,16 @@ async fn append_all<'a>(
             let batch = BatchHeader::parse(&records).ok();
             let ready = match admit(ctx, &topic, at, batch.as_ref(), terms, transactions) {
                 Ok(admitted) => {
-                    let (appender, accepts_legacy) = (&admitted.appender, terms.version < V2_ONLY_FROM);
+                    let appender = &admitted.appender;
+                    let accepts_legacy = terms.version < V2_ONLY_FROM;
                     let valid = match validate_at_once(ctx, appender, at.topic_id, records, accepts_legacy) {
                         Validated::Done(valid) => valid,
                         Validated::NeedsFullCheck(unchecked) => {
                             drop(held);
                             keep_turn(ctx, &mut turn).await;
                             let valid = Box::pin(validation.check_fully(ctx, unchecked, admitted.acks)).await;
-                            (yield_at, held) = (None, HeldWakes::begin());
+                            yield_at = None;
+                            held = HeldWakes::begin();
                             valid
                         }
                     };
@@ -205,7 +209,7 @@ async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
     }
 }
 
-/// Runs the checks that need no more of the records than their batch's header.
+/// Runs the checks that need only the batch header.
 fn admit(
     ctx: &Context,
     topic: &Topic,
@@ -230,7 +234,7 @@ fn admit(
     Ok(Admitted { appender: ctx.state.replicas.appender(at)?, acks, transaction })
 }
 
-/// Appends a partition's records. Batches in flight behind a refused one get the same error.
+/// Appends a partition's records. Batches in flight behind a rejected one get the same error.
 fn append_in_order(
     ctx: &Context,
     partition: &impl Hash,
@@ -264,7 +268,8 @@ fn append_in_order(
 async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: bool, deadline: Instant) {
     for i in 0..topic.appends.len() {
         let append = &topic.appends[i];
-        let (at, batch) = (append.at, append.batch);
+        let at = append.at;
+        let batch = append.batch;
         let Ok(appended) = append.outcome else { continue };
         let committed = ctx.state.replicas.committed(at, appended.leader_epoch, appended.last_offset, deadline);
         if let Err(error) = committed.await {

@@ -12,7 +12,7 @@ use crate::api::authorize::{Operation, Resource};
 /// From this version on topics are named by id (KIP-516).
 const TOPIC_IDS_FROM: i16 = 13;
 
-/// Why a partition's records were not taken.
+/// Why a partition's records were rejected.
 #[derive(Debug)]
 pub(super) struct AppendRejection {
     pub code: ErrorCode,
@@ -23,7 +23,8 @@ pub(super) struct AppendRejection {
 
 impl From<AppendError> for AppendRejection {
     fn from(error: AppendError) -> AppendRejection {
-        let (code, message) = (error.error_code(), Some(error.to_string()));
+        let code = error.error_code();
+        let message = Some(error.to_string());
         let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
         let records = records.into_iter().map(|record| (record.index, record.fault.to_string())).collect();
         AppendRejection { code, message, records }
@@ -55,7 +56,7 @@ pub(super) fn target(
     } else {
         image.topic_by_name(name)
     };
-    // A refused client must not learn whether the name exists.
+    // Authorization comes first, so that an unauthorized client cannot learn whether the topic exists.
     if !ctx.is_authorized(Operation::Write, Resource::Topic(found.map_or(name, |topic| &topic.name))) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }

@@ -1,9 +1,8 @@
 //! Validates the batches of a produce request, and checks their schemas where the topic asks for it.
 //!
-//! A batch whose schemas the connection knows is checked on the network thread, in the pass that
-//! validates it. Any other is checked on a thread that may block, while its request holds back
-//! later requests on the connection. A schema is rejected as unregistered only by a state of the
-//! registry that is newer than the request.
+//! A batch whose schemas the connection knows is checked on the network thread, in the pass that validates it. Any
+//! other batch is checked on a thread that may block, while its request holds back later requests on the connection. A
+//! schema is rejected as unregistered only by a state of the registry that is newer than the request.
 
 use std::sync::{Arc, LazyLock};
 
@@ -19,8 +18,8 @@ use super::produce_rejection::AppendRejection;
 use crate::api::Context;
 use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, MAX_TIME, QuickCheck, Violation};
 
-/// Limits the full checks that run at once. They share their threads with reads from disks, and
-/// each may hold a decompressed batch. Those of ids alone (0) do not wait for those of payloads (1).
+/// Limits concurrent full checks, because they share threads with disk reads and each may hold a decompressed batch.
+/// Schema id checks (index 0) and payload checks (index 1) have separate limits, so id checks never wait for payloads.
 static FULL_CHECKS: LazyLock<[Semaphore; 2]> =
     LazyLock::new(|| [std::thread::available_parallelism().map_or(2, usize::from).clamp(2, 8); 2].map(Semaphore::new));
 
@@ -38,16 +37,16 @@ pub(super) enum Validated {
     NeedsFullCheck(Unchecked),
 }
 
-/// What the batches of one request share.
+/// The schema validation state shared by the batches of one request.
 pub(super) struct Validation {
     arrived: Instant,
-    /// A state of the registry with all that was registered before the request arrived.
+    /// A registry snapshot that includes every schema registered before the request arrived.
     fresh: Option<Arc<Registry>>,
 }
 
 type Verdict = Result<(ValidBatch, KnownSchemas), Violation>;
 
-/// Does not wait, and parses no schema.
+/// Validates a batch on the network thread, if that is possible without waiting or parsing a schema.
 pub(super) fn validate_at_once(
     ctx: &Context,
     appender: &Appender,
@@ -90,7 +89,7 @@ impl Validation {
         Validation { arrived, fresh: None }
     }
 
-    /// The caller has the connection's turn.
+    /// Validates a batch and its schemas on a blocking thread. The caller must hold the connection's `AppendTurn`.
     pub async fn check_fully(
         &mut self,
         ctx: &Context,
@@ -110,7 +109,7 @@ impl Validation {
     }
 
     async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRejection> {
-        // Requests that have waited behind a failed attempt do not each wait for another.
+        // Requests queued behind a failed catch-up reuse its error, so that they do not each wait for another timeout.
         let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
         let message = match failure {
             Some((_, message)) => message,
@@ -132,7 +131,7 @@ impl From<Violation> for AppendRejection {
     fn from(violation: Violation) -> AppendRejection {
         let message = violation.to_string();
         match violation.fault {
-            // The process may have stood still, so the client has to retry.
+            // The error is retriable, because a process pause may have caused the timeout.
             Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
             _ => AppendRejection {
                 code: ErrorCode::InvalidRecord,

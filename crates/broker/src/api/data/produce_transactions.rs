@@ -16,7 +16,7 @@ use super::produce_rejection::{AppendRejection, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 
-/// From this version on producing adds the partition to the transaction. Before, the client has done that.
+/// From this version on producing adds the partition to the transaction. Older clients send AddPartitionsToTxn.
 const ADDS_FROM: i16 = 12;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 11;
@@ -25,7 +25,7 @@ const ABORTABLE_FROM: i16 = 11;
 #[derive(Default)]
 pub(super) struct Transactions {
     bumps_epoch: bool,
-    /// Why the whole request is refused.
+    /// Why the whole request is rejected.
     rejected: Option<(ErrorCode, Option<&'static str>)>,
     by_partition: BTreeMap<TopicIdPartition, Result<TransactionStatus, ErrorCode>>,
     /// The request to the coordinator, if one is needed.
@@ -43,7 +43,7 @@ impl Transactions {
     /// Collects what this broker knows without asking the coordinator.
     pub fn of(ctx: &Context, request: &ProduceRequest, version: i16) -> Transactions {
         let mut transactions = Transactions { bumps_epoch: version >= ADDS_FROM, ..Transactions::default() };
-        // The batch's own bit counts, whatever the request says.
+        // The batch header's transactional flag decides, whether or not the request has a transactional id.
         let mut headers = request.topic_data.iter().flat_map(|topic| &topic.partition_data).filter_map(first_header);
         if !headers.any(|header| header.is_transactional()) {
             return transactions;
@@ -78,7 +78,8 @@ impl Transactions {
                 .lock()
                 .as_ref()
                 .is_some_and(|known| known.0 == *id && known.1 == producer.id);
-        let (mut partitions, mut topic_ids) = (BTreeSet::new(), TopicIds::default());
+        let mut partitions = BTreeSet::new();
+        let mut topic_ids = TopicIds::default();
         for BatchInTransaction { at, topic, .. } in found {
             let status = match is_checked {
                 true => ctx.state.replicas.transaction_status(at, producer.id, producer.epoch),
@@ -90,7 +91,8 @@ impl Transactions {
             }
             self.by_partition.insert(at, status.map_err(|error| error.error_code()));
         }
-        let (transactional_id, bumps_epoch) = (id.detached(), self.bumps_epoch);
+        let transactional_id = id.detached();
+        let bumps_epoch = self.bumps_epoch;
         self.question = (!partitions.is_empty()).then_some(AddPartitions {
             transactional_id,
             producer,
@@ -123,12 +125,12 @@ impl Transactions {
         }
     }
 
-    /// Why the request is refused as a whole, if it is.
+    /// Why the request is rejected as a whole, if it is.
     pub fn rejection(&self) -> Option<AppendRejection> {
         self.rejected.map(|(code, message)| AppendRejection { message: message.map(str::to_owned), ..code.into() })
     }
 
-    /// What an append of a transactional batch has to know.
+    /// The transaction state needed to append to this partition, or the reason to reject the batch.
     pub fn batch(&self, at: TopicIdPartition) -> Result<TransactionalBatch, AppendRejection> {
         match self.by_partition.get(&at) {
             Some(Ok(status)) => {
@@ -142,7 +144,7 @@ impl Transactions {
                 AppendRejection::because(*code, "the partition does not belong to an open transaction of the producer"),
             ),
             Some(Err(code)) => Err((*code).into()),
-            // The topic has just been created.
+            // The partition was created after the request's transactions were looked up, so the client has to retry.
             None => Err(ErrorCode::NotEnoughReplicas.into()),
         }
     }
@@ -181,9 +183,9 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // It is not the client's fault if this broker may not ask the coordinator.
+        // The missing permission is this broker's, so the client gets no authorization error.
         ErrorCode::ClusterAuthorizationFailed => ErrorCode::InvalidTxnState,
-        // Clients of all versions retry after this one, without asking for metadata first.
+        // Clients of all versions retry after NOT_ENOUGH_REPLICAS, without asking for metadata first.
         ErrorCode::ConcurrentTransactions
         | ErrorCode::NetworkException
         | ErrorCode::CoordinatorLoadInProgress

@@ -18,19 +18,18 @@ pub(super) use self::partitions::{PartitionNumber, Partitions, TopicKey};
 /// The epochs of full requests: one that begins a session, and one without a session.
 const FIRST: i32 = 0;
 const NONE: i32 = -1;
-/// A session that was not used for so long is forgotten when a new one needs room.
+/// A session that has been idle for this long may be evicted when the cache is full.
 const IDLE: Duration = Duration::from_secs(120);
-/// The least time between two searches for such sessions. Each client without a session asks for
-/// one with every request.
+/// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
+/// would otherwise cause a scan each time.
 const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
-/// A session is evicted for one with more than this many times its partitions, because that saves
-/// more.
+/// A new session may evict another if it has more than this many times its partitions, because larger sessions save
+/// more work.
 const LARGER: usize = 2;
 /// The most partitions in all sessions together.
 const MAX_PARTITIONS: usize = 500_000;
 
-/// What a broker remembers of its clients' fetches. A client that is forgotten names all its
-/// partitions again.
+/// The fetch session cache. A client whose session is evicted falls back to a full fetch.
 pub struct FetchSessions {
     capacity: usize,
     all: Mutex<AllSessions>,
@@ -47,18 +46,18 @@ struct AllSessions {
 }
 
 struct CachedSession {
-    /// For all other principals the session does not exist.
+    /// The principal that created the session. Other principals get FETCH_SESSION_ID_NOT_FOUND.
     owner: Principal,
     /// The epoch of the client's next request.
     epoch: i32,
     used: Instant,
     has_topic_ids: bool,
     partitions: usize,
-    /// `None` while a request uses it.
+    /// `None` while a request uses the session.
     session: Option<Session>,
 }
 
-/// The partitions of a client, and what wakes it.
+/// A client's partitions, and the waiter that wakes its fetch when they change.
 #[derive(Default)]
 pub(super) struct Session {
     pub partitions: Partitions,
@@ -68,7 +67,8 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Rights are checked when a partition is read, so all are read again if the ACLs have changed.
+    /// Marks all partitions as due if the ACLs have changed, because permissions are checked only when a partition is
+    /// read.
     pub fn use_acls(&mut self, acls: &Acls) {
         if self.acls.replace(acls.clone()).is_some_and(|before| before != *acls) {
             self.partitions.make_all_due();
@@ -78,26 +78,26 @@ impl Session {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// The answer has all partitions, and nothing is kept.
+    /// A full fetch without a session.
     Sole,
-    /// The answer has all partitions and begins a session.
+    /// A full fetch that creates a session.
     First { has_topic_ids: bool },
-    /// The answer has what is new.
+    /// An incremental fetch, whose response has only the changed partitions.
     Next,
 }
 
-/// A request under way. If it is dropped before [`close`](Fetch::close), its session is forgotten.
+/// A fetch in progress. If it is dropped before [`close`](Fetch::close), its session is removed.
 pub(super) struct Fetch<'a> {
     sessions: &'a FetchSessions,
     principal: &'a Principal,
     kind: Kind,
-    /// 0 without a session.
+    /// The session id, or 0 without a session.
     id: i32,
     pub session: Session,
 }
 
 impl FetchSessions {
-    /// Keeps `max.incremental.fetch.session.cache.slots` sessions.
+    /// `capacity` is `max.incremental.fetch.session.cache.slots`.
     pub fn new(capacity: usize) -> FetchSessions {
         FetchSessions { capacity, all: Mutex::default() }
     }
@@ -105,7 +105,8 @@ impl FetchSessions {
     /// Finds the partitions of a request: those that it names, or those of its session.
     ///
     /// # Errors
-    /// The session is not known, or another request was expected. Clients then name all partitions.
+    /// The session is unknown, or the request's epoch or use of topic ids does not match it. Clients then send a full
+    /// fetch.
     pub(super) fn begin<'a>(
         &'a self,
         principal: &'a Principal,
@@ -113,7 +114,8 @@ impl FetchSessions {
         version: i16,
     ) -> Result<Fetch<'a>, ErrorCode> {
         let topics = std::mem::take(&mut request.topics);
-        let (id, epoch) = (request.session_id, request.session_epoch);
+        let id = request.session_id;
+        let epoch = request.session_epoch;
         if matches!(epoch, FIRST | NONE) {
             if id != 0 {
                 let mut all = self.all.lock();
@@ -159,7 +161,7 @@ impl FetchSessions {
         (all.by_id.len(), all.partitions)
     }
 
-    /// Keeps a new session. Returns its id, or 0 if there is no room.
+    /// Caches a new session. Returns its id, or 0 if the cache is full.
     fn add(&self, owner: Principal, mut session: Session, has_topic_ids: bool) -> i32 {
         session.partitions.index();
         let partitions = session.partitions.len();
@@ -216,8 +218,8 @@ impl AllSessions {
         Some(kept)
     }
 
-    /// Forgets idle sessions, or else a much smaller one, if a new one would not fit. Returns
-    /// whether it fits now.
+    /// Makes space for a new session by evicting idle sessions, or else a much smaller one. Returns whether the new
+    /// session fits.
     fn make_space(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
         let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= MAX_PARTITIONS;
         if !fits(self) && self.swept.is_none_or(|swept| now >= swept + BETWEEN_SWEEPS) {
@@ -239,7 +241,6 @@ impl AllSessions {
 }
 
 impl Fetch<'_> {
-    /// Whether the answer has only what is new.
     pub fn is_incremental(&self) -> bool {
         self.kind == Kind::Next
     }
@@ -249,7 +250,7 @@ impl Fetch<'_> {
         self.kind != Kind::Sole
     }
 
-    /// Keeps the partitions for the client's next request. Returns the session id for the answer.
+    /// Keeps the partitions for the client's next request. Returns the session id for the response.
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {
@@ -280,7 +281,7 @@ mod tests {
     #[test]
     fn idle_and_much_smaller_sessions_give_way() {
         let used = Instant::now();
-        // Which of two sessions are left in a cache for two, and whether the new one fits.
+        // Returns the sessions that remain in a full cache of two, and whether the new session fits.
         let left = |partitions, after| {
             let mut all = AllSessions::default();
             for (id, partitions) in [(1, 5), (2, 3)] {

@@ -23,8 +23,8 @@ pub(crate) enum TopicKey {
 pub(crate) struct SessionPartition {
     pub topic: TopicKey,
     pub partition: FetchPartition,
-    /// High watermark and start of the log as the client knows them. `None` before its first answer
-    /// and after an error.
+    /// High watermark and start of the log as the client knows them. `None` before its first response and after an
+    /// error.
     told: Option<(Offset, Offset)>,
     is_due: bool,
 }
@@ -37,7 +37,7 @@ pub(crate) struct Partitions {
     free: Vec<PartitionNumber>,
     /// The due partitions, in the order in which they are read.
     due: VecDeque<PartitionNumber>,
-    /// Filled when a later request can change the partitions.
+    /// The lookup index for incremental fetches. Empty until `index` is called.
     numbers: HashMap<(TopicKey, i32), PartitionNumber>,
 }
 
@@ -163,8 +163,8 @@ impl Partitions {
         self.due.rotate_right(self.due.len() - others);
     }
 
-    /// Puts the partitions whose records were sent behind the others, so that each gets its turn.
-    /// They are among the first `read` ones.
+    /// Moves the partitions whose records were sent to the back of the queue, so that no partition starves. Examines
+    /// only the first `read` entries.
     pub fn rotate(&mut self, read: usize, was_sent: impl Fn(PartitionNumber) -> bool) {
         let first = self.due.drain(..read.min(self.due.len()));
         let (sent, rest): (Vec<PartitionNumber>, Vec<PartitionNumber>) = first.partition(|number| was_sent(*number));
@@ -172,7 +172,7 @@ impl Partitions {
         self.due.extend(sent);
     }
 
-    /// Notes what the client is told about a partition. Returns whether that is new to it.
+    /// Records the offsets sent for a partition. Returns whether an incremental response has to include the partition.
     pub fn tell(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
         let told = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));

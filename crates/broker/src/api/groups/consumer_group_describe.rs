@@ -15,14 +15,14 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
 
-/// Answers with what is committed.
+/// Describes the committed state of each group.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupDescribeRequest,
     version: i16,
 ) -> Result<ConsumerGroupDescribeResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
-    // A repeated group is not described again, because a group with many members needs a long description.
+    // Duplicate groups are removed to bound the response, because the description of a group can be large.
     let mut seen = HashSet::new();
     let once = request.group_ids.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = join_all(once.map(|group_id| describe(ctx, group_id, with_operations, version))).await;
@@ -66,7 +66,7 @@ async fn describe(
     Ok(*described)
 }
 
-/// Whether the client may describe all topics that the members subscribe to or have.
+/// Whether the client may describe all topics that the members subscribe to or are assigned.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let mut topics: HashSet<&Str> = HashSet::new();
     for member in &group.members {

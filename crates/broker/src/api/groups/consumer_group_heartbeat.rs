@@ -1,4 +1,5 @@
-//! ConsumerGroupHeartbeat (key 68): a member of a consumer group joins, stays, learns its partitions, and leaves (KIP-848).
+//! ConsumerGroupHeartbeat (key 68): a member of a consumer group joins, stays, learns its partitions, and leaves
+//! (KIP-848).
 
 use raftsman_coordinator::groups::{Reply, Request, Subscriber};
 use raftsman_protocol::messages::consumer_group_heartbeat::{
@@ -11,7 +12,7 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
 
-/// Answers once what the heartbeat has changed is committed.
+/// Responds once the heartbeat's changes to the group are committed.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupHeartbeatRequest,

@@ -10,7 +10,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::share::delete_states;
 use crate::api::{CloseReason, Context};
 
-/// Answers once the deletions are committed.
+/// Responds once the deletions are committed.
 pub async fn handle(
     ctx: &Context,
     request: DeleteGroupsRequest,

@@ -17,8 +17,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<DescribeGroupsResponse, CloseReason> {
     let with_operations = request.include_authorized_operations;
-    // A repeated group is not described again, because a group with many members needs a long
-    // description.
+    // Duplicate groups are removed to bound the response, because the description of a group can be large.
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|group_id| seen.insert(group_id.clone()));
     let described = once.map(|group_id| describe(ctx, group_id, with_operations, version));

@@ -20,7 +20,7 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
-/// Why there is no coordinator to name.
+/// Why no coordinator was found.
 struct LookupError {
     error: ErrorCode,
     message: Str,
@@ -33,7 +33,7 @@ struct CoordinatorAddress {
     port: i32,
 }
 
-/// Answers from the metadata, once the coordinator's topic is there.
+/// Responds from the metadata, once the coordinator's topic is there.
 pub async fn handle(
     ctx: &Context,
     request: FindCoordinatorRequest,

@@ -8,7 +8,6 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(HeartbeatRequest, Group(group_id), HeartbeatResponse {});
 
-/// Answers from the group's state.
 pub async fn handle(ctx: &Context, request: HeartbeatRequest, version: i16) -> Result<HeartbeatResponse, CloseReason> {
     match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::Heartbeat(request)).await {
         Reply::Heartbeat(response) => Ok(response),

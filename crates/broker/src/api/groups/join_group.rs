@@ -10,7 +10,7 @@ rejectable!(JoinGroupRequest, Group(group_id), |request, version, error| {
     response(Request::JoinGroup(request).rejection(version, error))
 });
 
-/// Answers when the join phase ends, which may take as long as the slowest member.
+/// Responds when the join phase ends, which may take as long as the slowest member.
 pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> Result<JoinGroupResponse, CloseReason> {
     response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::JoinGroup(request)).await)
 }

@@ -8,7 +8,7 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(LeaveGroupRequest, Group(group_id), LeaveGroupResponse {});
 
-/// Answers once the members have certainly left.
+/// Responds once the members' removal is committed.
 pub async fn handle(
     ctx: &Context,
     request: LeaveGroupRequest,

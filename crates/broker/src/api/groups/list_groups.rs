@@ -6,7 +6,7 @@ use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResp
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// Answers with the groups in the given states and of the given types. Without any, lists all.
+/// Lists the groups that match the state and type filters. An empty filter matches all groups.
 pub async fn handle(
     ctx: &Context,
     request: ListGroupsRequest,

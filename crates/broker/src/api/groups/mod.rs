@@ -26,7 +26,7 @@ pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_consumer_groups && features::serves_consumer_groups(&state.metadata.load())
 }
 
-/// Whether streams groups are served, by the same rule.
+/// Whether streams groups are served: this broker's settings enable them, and all other brokers support them.
 pub(super) fn serves_streams_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_streams_groups && features::serves_streams_groups(&state.metadata.load())
 }

@@ -19,7 +19,7 @@ rejectable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
     response(Request::OffsetCommit(request).rejection(version, error))
 });
 
-/// Answers once the offsets are committed on the in-sync replicas.
+/// Responds once the offsets are committed on the in-sync replicas.
 pub async fn handle(
     ctx: &Context,
     request: OffsetCommitRequest,
@@ -29,7 +29,8 @@ pub async fn handle(
     let store = async |known| {
         response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::OffsetCommit(known)).await)
     };
-    // Other clients' resets look like the commits of consumers that assign their own partitions.
+    // Only the console's offset resets are audited. Resets by other clients cannot be distinguished from the commits of
+    // consumers that assign their own partitions.
     let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
     let reply = commit(ctx, request, names_ids, store).await?;
     if let Some(group) = reset {
@@ -40,7 +41,7 @@ pub async fn handle(
     Ok(reply)
 }
 
-/// Refuses partitions that do not exist or may not be read, and passes the rest to `store`.
+/// Rejects partitions that do not exist or may not be read, and passes the rest to `store`.
 pub(super) async fn commit(
     ctx: &Context,
     request: OffsetCommitRequest,
@@ -69,8 +70,8 @@ pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, CloseReason
     }
 }
 
-/// Checks one topic. Returns its answer so far, with the refused partitions, and the rest to ask
-/// the coordinator.
+/// Authorizes and resolves one topic. Returns a preliminary response with the errors of rejected partitions, and the
+/// accepted partitions for the coordinator.
 fn check(
     ctx: &Context,
     image: &MetadataImage,
@@ -83,7 +84,7 @@ fn check(
         Ok(image.topic_by_name(&topic.name))
     };
     let found = found.and_then(|found| {
-        // A refused client must not learn whether the name exists.
+        // Authorization comes first, so that an unauthorized client cannot learn whether the topic exists.
         let name = found.map_or(&*topic.name, |found| &found.name);
         match ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
             true => found.ok_or(ErrorCode::UnknownTopicOrPartition),
@@ -117,8 +118,7 @@ fn check(
     (response, accepted)
 }
 
-/// Fills in the coordinator's results, which are in request order, for the partitions that were not
-/// refused.
+/// Fills in the coordinator's results, which are in request order, for the partitions that were not rejected.
 fn merge(
     mut response: Vec<OffsetCommitResponseTopic>,
     stored: Vec<OffsetCommitResponseTopic>,

@@ -15,8 +15,7 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
 
-/// Answers once the deletions are committed. Partitions that may not be read or do not exist are
-/// refused here.
+/// Responds once the deletions are committed. Partitions that may not be read or do not exist are rejected here.
 pub async fn handle(
     ctx: &Context,
     request: OffsetDeleteRequest,
@@ -43,12 +42,13 @@ pub async fn handle(
     Ok(deleted)
 }
 
-/// The partitions without a refusal, and the answer for the others.
+/// Splits the topics into the accepted partitions and the error responses of the rejected partitions.
 fn split(
     topics: Vec<OffsetDeleteRequestTopic>,
     rejection: impl Fn(&str, i32) -> Option<ErrorCode>,
 ) -> (Vec<OffsetDeleteRequestTopic>, Vec<OffsetDeleteResponseTopic>) {
-    let (mut accepted, mut rejected) = (Vec::with_capacity(topics.len()), Vec::new());
+    let mut accepted = Vec::with_capacity(topics.len());
+    let mut rejected = Vec::new();
     for OffsetDeleteRequestTopic { name, mut partitions } in topics {
         let mut rejected_here = Vec::new();
         partitions.retain(|partition| {
@@ -69,7 +69,7 @@ fn split(
     (accepted, rejected)
 }
 
-/// Both answers, with each topic once, as Kafka writes them.
+/// Merges the results of rejected and deleted partitions. As in Kafka, each topic appears once.
 fn merged(
     rejected: Vec<OffsetDeleteResponseTopic>,
     deleted: Vec<OffsetDeleteResponseTopic>,

@@ -26,7 +26,6 @@ const TOPIC_IDS_FROM: i16 = 10;
 /// The offset of a partition for which none is committed.
 const NONE: i64 = -1;
 
-/// Answers with what is committed.
 pub async fn handle(
     ctx: &Context,
     request: OffsetFetchRequest,
@@ -34,7 +33,7 @@ pub async fn handle(
 ) -> Result<OffsetFetchResponse, CloseReason> {
     let ask = if request.require_stable { Request::StableOffsetFetch } else { Request::OffsetFetch };
     if version >= SEVERAL_GROUPS_FROM {
-        // A repeated group is answered once, because a few bytes can ask for all its offsets.
+        // Duplicate groups are removed to bound the response, because a few bytes can request all offsets of a group.
         let mut seen = HashSet::new();
         let once = request.groups.into_iter().filter(|group| seen.insert(group.group_id.clone()));
         let groups = join_all(once.map(|group| fetch(ctx, group, ask, version))).await;
@@ -68,7 +67,7 @@ async fn fetch(
         return response(ask(group).rejection(version, ErrorCode::GroupAuthorizationFailed));
     }
     let image = ctx.state.metadata.load();
-    // Topics that are known by neither name nor id are answered here; none of them has offsets.
+    // Unknown topic ids and unauthorized topics get their errors here, and are not sent to the coordinator.
     let mut unknown = Vec::new();
     group.topics = group.topics.map(|topics| {
         let find = |topic: OffsetFetchRequestTopics| {
@@ -95,7 +94,7 @@ fn response(reply: Reply) -> Result<OffsetFetchResponseGroup, CloseReason> {
     }
 }
 
-/// Gives a topic both its name and its id.
+/// Fills in the topic's missing name or id, and authorizes the topic.
 fn identify(
     ctx: &Context,
     image: &MetadataImage,
@@ -118,7 +117,7 @@ fn identify(
     }
 }
 
-/// For a request for all topics: whether the client may see this one and the version can name it.
+/// Whether a response for all topics includes this topic: the client may describe it, and the version can identify it.
 fn is_visible(ctx: &Context, image: &MetadataImage, topic: &mut OffsetFetchResponseTopics, version: i16) -> bool {
     if let Some(found) = image.topic_by_name(&topic.name) {
         let is_same = topic.topic_id.is_zero() || topic.topic_id == found.id.0;
@@ -140,11 +139,11 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
     OffsetFetchResponseTopics { topic_id: topic.topic_id, name: topic.name, partitions }
 }
 
-/// One group's answer in the form of the versions that have only one.
+/// Builds the single-group response of the versions before 8.
 ///
-/// An error of the group is repeated with each partition of `rejected`. From version 2 on Kafka names
-/// it only on top, where some clients (aiokafka) do not look: while a coordinator moves, they would
-/// see "no offset", and read from the beginning or the end.
+/// An error of the group is repeated with each partition of `rejected`. From version 2 on Kafka reports it only at the
+/// top level, where some clients (aiokafka) do not look: while a coordinator moves, they would see "no offset", and
+/// read from the beginning or the end.
 fn respond_one(
     rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,
@@ -165,7 +164,7 @@ fn one_topic(topic: OffsetFetchResponseTopics, version: i16) -> OffsetFetchRespo
         committed_offset: partition.committed_offset,
         committed_leader_epoch: partition.committed_leader_epoch,
         metadata: partition.metadata,
-        // Kafka's oldest version says "no offset" by an error.
+        // As in Kafka, version 0 reports a missing offset as an error.
         error_code: if version == 0 && partition.committed_offset == NONE && partition.error_code == 0 {
             ErrorCode::UnknownTopicOrPartition.code()
         } else {
@@ -188,7 +187,7 @@ mod tests {
         OffsetFetchResponseGroup { group_id: "g".into(), topics, error_code: error.code() }
     }
 
-    /// (offset, error of the partition, error on top) as the client of a version sees them.
+    /// The offset, partition error and top-level error that a client of this version sees.
     fn seen(error: ErrorCode, offset: i64, version: i16) -> (Option<(i64, i16)>, i16) {
         let asked = vec![OffsetFetchRequestTopic { name: "t".into(), partition_indexes: vec![0] }];
         let response = respond_one(&asked, fetched(error, offset), version);

@@ -18,7 +18,7 @@ use super::serves_streams_groups;
 /// Says that no description of the topology is stored. Kafka's brokers need a plugin to have one (KIP-1331).
 const NOT_STORED: i8 = 1;
 
-/// Answers with what is committed.
+/// Describes the committed state of each group.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupDescribeRequest,

@@ -11,7 +11,7 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_streams_groups;
 
-/// Answers once what the heartbeat has changed is committed.
+/// Responds once the heartbeat's changes to the group are committed.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupHeartbeatRequest,

@@ -1,5 +1,5 @@
-//! StreamsGroupTopologyDescriptionUpdate (key 93). Kafka hands the description to a Java plugin,
-//! and this is its response without one. No heartbeat asks a member for a description.
+//! StreamsGroupTopologyDescriptionUpdate (key 93). Responds as Kafka does when no topology description plugin is
+//! configured. No heartbeat asks a member for a description.
 
 use raftsman_protocol::messages::streams_group_topology_description_update::{
     StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest,

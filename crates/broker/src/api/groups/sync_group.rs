@@ -8,7 +8,7 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(SyncGroupRequest, Group(group_id), SyncGroupResponse {});
 
-/// Answers when the leader's assignment is stored.
+/// Responds when the leader's assignment is stored.
 pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, CloseReason> {
     match ctx.state.coordinator.ask(&ctx.request_context(version), &Request::SyncGroup(request)).await {
         Reply::SyncGroup(response) => Ok(response),

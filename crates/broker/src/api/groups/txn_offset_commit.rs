@@ -29,7 +29,7 @@ const ABORTABLE_FROM: i16 = 4;
 /// From this version on clients survive COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
 const LOADING_FROM: i16 = 2;
 
-/// Answers once the offsets are stored. They count when the transaction is committed.
+/// Responds once the offsets are stored. The offsets take effect when the transaction is committed.
 pub async fn handle(
     ctx: &Context,
     request: TxnOffsetCommitRequest,
@@ -89,8 +89,8 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // The transaction has its own epoch, so the log refuses the offsets once it has
-                // ended. A marker that arrived meanwhile may belong to the previous transaction.
+                // No check for markers is needed: each transaction has its own epoch, so the log rejects the offsets of
+                // an ended transaction. A marker that arrived meanwhile may belong to the previous transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
@@ -100,7 +100,7 @@ async fn store(
     }
 }
 
-/// What a client is told when the transaction's coordinator has refused the group.
+/// Maps the transaction coordinator's error to the error for the client.
 fn rejection_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,

@@ -1,5 +1,5 @@
 //! AlterLink: the active controller decides it. For `create` and `rewind`, this broker first reads the source cluster,
-//! and for `delete` it checks the link's account.
+//! and for `delete` it checks that the link has no problems.
 
 use std::collections::BTreeMap;
 
@@ -75,14 +75,14 @@ pub async fn handle(
 async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, String> {
     let image = ctx.state.metadata.load();
     let has_mirrors = |id| image.mirrors.values().any(|it| it.link_id == id && !it.state.is_writable());
-    // The controller has the response for these.
+    // The controller decides the response if the link is unknown or still has mirror topics.
     if image.links.get(name).is_none_or(|link| has_mirrors(link.id)) {
         return Ok(Vec::new());
     }
     drop(image);
     let Some(mut link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
     let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
-    // All topics are writable, so the source may have been shut down.
+    // An unreachable source is no problem here: all topics are writable, so the source may have been shut down.
     if link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name() && it.subject.is_empty()) {
         link.sync_error = None;
         link.notes.retain(|it| it.kind != NoteKind::Unchecked.name());
@@ -100,13 +100,15 @@ async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, Stri
     })))
 }
 
-/// Stops at the first error. Repeating the command continues with the remaining topics.
+/// Forwards the request in pages, and stops at the first error. Repeating the command continues with the remaining
+/// topics.
 async fn forward_in_pages(
     ctx: &Context,
     mut request: AlterLinkRequest,
     version: i16,
 ) -> Result<AlterLinkResponse, CloseReason> {
-    let (mut merged, mut topics) = (AlterLinkResponse::default(), BTreeMap::new());
+    let mut merged = AlterLinkResponse::default();
+    let mut topics = BTreeMap::new();
     for sync in raftsman_link::pages(std::mem::take(&mut request.sync)) {
         let response = forward(ctx, AlterLinkRequest { sync, ..request.clone() }, version).await?;
         if response.error_code != 0 {

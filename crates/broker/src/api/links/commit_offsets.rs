@@ -99,13 +99,15 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
         let group = LinkedGroup { group_id: listed.group_id, is_share, ..Default::default() };
         let (stored, mut error) = stored_offsets(ctx, &group).await?;
         let image = ctx.state.metadata.load();
-        let lowered = stored.into_iter().filter_map(|((topic_id, partition), (stored, _))| {
-            let mirror = image.mirrors.get(&TopicId(topic_id))?;
+        let mut lowered = Vec::new();
+        for ((topic_id, partition), (stored_offset, _)) in stored {
+            let Some(mirror) = image.mirrors.get(&TopicId(topic_id)) else { continue };
             let is_rewound = mirror.state == LinkState::Truncating && epochs.get(&topic_id) == Some(&mirror.epoch);
             let offset = mirror.offsets_of(partition).common_end;
-            (is_rewound && stored > offset).then(|| LinkedOffset { topic_id, partition, offset, ..Default::default() })
-        });
-        let lowered: Vec<_> = lowered.collect();
+            if is_rewound && stored_offset > offset {
+                lowered.push(LinkedOffset { topic_id, partition, offset, ..Default::default() });
+            }
+        }
         if error == 0 && !lowered.is_empty() {
             error = commit(ctx, &group, &lowered).await?;
         }
@@ -118,8 +120,9 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
     Ok(response)
 }
 
-/// Returns the group's error code, and the local offsets that stay although they are ahead, or, in a
-/// writable topic, behind. `rewound` has the mirror epochs of topics whose other offsets are deleted.
+/// Copies one group's offsets from the source. Returns the group's error code, and the local offsets that were kept
+/// although they are ahead of the source's (or behind, in a writable topic). `rewound` has the mirror epochs of the
+/// topics for which offsets that the source lacks are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -140,7 +143,9 @@ async fn copy(
         return Ok((error, Vec::new()));
     }
     let delete_error = delete_others(ctx, group, rewound, &mut stored).await?;
-    let (mut changed, mut kept, mut is_behind_promotion) = (Vec::new(), Vec::new(), false);
+    let mut changed = Vec::new();
+    let mut kept = Vec::new();
+    let mut is_behind_promotion = false;
     for sent in &group.offsets {
         let LinkedOffset { topic_id, partition, .. } = *sent;
         let (offset, metadata) = stored.get(&(topic_id, partition)).cloned().unwrap_or((-1, Str::default()));
@@ -148,7 +153,9 @@ async fn copy(
         let is_behind = offset.max(0) < sent.offset;
         let local = || KeptOffset { group_id: group.group_id.clone(), has_members: false, topic_id, partition, offset };
         if state_of(sent).is_some_and(LinkState::is_writable) {
-            kept.extend((is_behind || offset > sent.replaces_up_to).then(local));
+            if is_behind || offset > sent.replaces_up_to {
+                kept.push(local());
+            }
         } else if offset > sent.offset.max(sent.replaces_up_to) {
             kept.push(local());
         } else if !(is_unchanged && group.skips_unchanged) {
@@ -158,13 +165,17 @@ async fn copy(
     }
     let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
     let error = if error == 0 { delete_error } else { error };
-    // Such a group would read records again if its topics were promoted without these offsets.
+    // An active group that is behind the source gets a distinct error, because it would read records again if its
+    // topics were promoted without these offsets.
     let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
-    Ok((if has_members && is_behind_promotion { ErrorCode::GroupSubscribedToTopic.code() } else { error }, kept))
+    if has_members && is_behind_promotion {
+        return Ok((ErrorCode::GroupSubscribedToTopic.code(), kept));
+    }
+    Ok((error, kept))
 }
 
-/// Deletes the offsets for `rewound` topics that the group does not have in the source, so that it
-/// does not skip what it has read in a drill. Returns the group's error code.
+/// Deletes the offsets for `rewound` topics that the group does not have in the source, so that the group does not skip
+/// records that it read during a failover drill. Returns the group's error code.
 async fn delete_others(
     ctx: &Context,
     group: &LinkedGroup,
@@ -180,13 +191,16 @@ async fn delete_others(
     if others.is_empty() {
         return Ok(0);
     }
-    let (image, group_id, others) = (ctx.state.metadata.load(), group.group_id.clone(), Vec::from_iter(others));
+    let image = ctx.state.metadata.load();
+    let group_id = group.group_id.clone();
+    let others = Vec::from_iter(others);
     let by_topic = others.chunk_by(|a, b| a.0 == b.0);
     let by_topic = Vec::from_iter(
         by_topic.filter_map(|all| Some((Str::copy_from(&image.topic(TopicId(all[0].0))?.name), all.to_vec()))),
     );
     if group.is_share {
-        // A share group loses whole topics, so their other offsets are committed again.
+        // Share group offsets can be deleted only for whole topics. Dropping those topics from `stored` makes the
+        // caller commit their remaining offsets again.
         stored.retain(|(id, _), _| others.iter().all(|other| other.0 != *id));
         let topics = by_topic.into_iter().map(|(topic_name, _)| DeleteShareGroupOffsetsRequestTopic { topic_name });
         let request = DeleteShareGroupOffsetsRequest { group_id, topics: topics.collect() };
@@ -201,9 +215,10 @@ async fn delete_others(
     Ok(if error == ErrorCode::GroupSubscribedToTopic.code() { ErrorCode::NonEmptyGroup.code() } else { error })
 }
 
-/// Returns the group's error code. The coordinator rejects a group with members.
+/// Commits the offsets, and returns the group's error code. The coordinator rejects a group with members.
 async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) -> Result<i16, CloseReason> {
-    let (image, group_id) = (ctx.state.metadata.load(), group.group_id.clone());
+    let image = ctx.state.metadata.load();
+    let group_id = group.group_id.clone();
     let by_topic = offsets.chunk_by(|a, b| a.topic_id == b.topic_id);
     if group.is_share {
         let partition = |it: &LinkedOffset| AlterShareGroupOffsetsRequestPartition {
@@ -235,7 +250,8 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
 
 /// The group's offsets in this cluster, and the error code with which they were read.
 async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOffsets, i16), CloseReason> {
-    let (group_id, mut stored) = (group.group_id.clone(), StoredOffsets::new());
+    let group_id = group.group_id.clone();
+    let mut stored = StoredOffsets::new();
     if group.is_share {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics: None }];
         let described =

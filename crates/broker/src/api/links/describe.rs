@@ -20,10 +20,11 @@ pub async fn handle(
     request: DescribeLinksRequest,
     _version: i16,
 ) -> Result<DescribeLinksResponse, CloseReason> {
-    // Only brokers ask for the local part.
+    // Only other brokers request this broker's local view of the links.
     let operation = if request.is_local { Operation::ClusterAction } else { Operation::Describe };
     if !ctx.is_authorized(operation, Resource::Cluster) {
-        let (error_code, error_message) = (ErrorCode::ClusterAuthorizationFailed.code(), Some(DENIED.into()));
+        let error_code = ErrorCode::ClusterAuthorizationFailed.code();
+        let error_message = Some(DENIED.into());
         return Ok(DescribeLinksResponse { error_code, error_message, ..Default::default() });
     }
     let mut links = ctx.state.links.respond(&request).await;
@@ -33,8 +34,8 @@ pub async fn handle(
     Ok(DescribeLinksResponse { links, ..Default::default() })
 }
 
-/// Removes the topics that the caller may not describe. Their problems still fail the link. As in
-/// ListGroups, Describe on the cluster suffices to see the groups.
+/// Removes the topics that the caller may not describe. Problems of hidden topics are still reported, without details.
+/// As in ListGroups, Describe on the cluster suffices to see the groups.
 fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
     let may_describe = |topic: &str| ctx.permits(Operation::Describe, Resource::Topic(topic));
     let is_visible = |note: &LinkNote| {
@@ -48,7 +49,8 @@ fn hide_unauthorized(ctx: &Context, link: &mut DescribedLink) {
     }
     let hidden = Summary::of_topics(&hidden_topics);
     if hidden_problems > 0 || hidden.failed > 0 || hidden.is_unavailable {
-        let (kind, subject) = (NoteKind::Permission.name().into(), Str::default());
+        let kind = NoteKind::Permission.name().into();
+        let subject = Str::default();
         link.notes.push(LinkNote { kind, subject, message: HIDDEN.into(), is_problem: true, topics: Vec::new() });
     }
 }

@@ -60,8 +60,8 @@ async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16
     Ok(request.responded(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
 }
 
-/// Lists the tokens that name the caller or that it has a right to see. `owners` keeps only those
-/// that name one of these users in any role.
+/// Lists the tokens that name the caller or that the caller may describe. `owners` keeps only the tokens that name one
+/// of these users in any role.
 pub async fn describe(
     ctx: &Context<impl Node>,
     request: DescribeDelegationTokenRequest,
@@ -87,7 +87,7 @@ pub async fn describe(
     Ok(DescribeDelegationTokenResponse { tokens, ..Default::default() })
 }
 
-/// `None` if the token was issued under another key, so that it is of no use here.
+/// Describes a token. Returns `None` if the token was issued under another secret key, and is therefore unusable.
 fn described(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegationToken> {
     let hmac = Some(key.hmac(&token.id)).filter(|hmac| token_digest(hmac) == token.digest)?;
     let renewer = |name: &Arc<str>| DescribedDelegationTokenRenewer {
@@ -108,8 +108,8 @@ fn described(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegat
     })
 }
 
-/// The caller's name, if it may manage tokens. A name that the listener gives to everybody, as all
-/// PLAINTEXT listeners do, proves nothing.
+/// The caller's name, if the caller may manage tokens. The listener's default principal, as on any PLAINTEXT listener,
+/// may not, because it is unauthenticated.
 fn requester(ctx: &Context<impl Node>) -> Option<&str> {
     let listener = ctx.state.config().listener(&ctx.peer.listener);
     let is_unproved = listener.is_some_and(|listener| listener.security.default_principal() == ctx.caller.principal);

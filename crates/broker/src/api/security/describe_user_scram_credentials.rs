@@ -20,7 +20,7 @@ rejectable!(
     DescribeUserScramCredentialsResponse { error_message: Some(CLUSTER_REJECTION.into()) }
 );
 
-/// Answers for each user that is named; without names, for all that have credentials.
+/// Describes the named users, or all users with credentials if the request names none.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeUserScramCredentialsRequest,

@@ -1,5 +1,5 @@
-//! SaslHandshake (key 17) and SaslAuthenticate (key 36) on connections that are not authenticating.
-//! On the others, the connection answers them itself.
+//! SaslHandshake (key 17) and SaslAuthenticate (key 36) on connections that are not authenticating. During
+//! authentication, the network layer handles both requests.
 
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};

@@ -16,7 +16,7 @@ pub(super) struct PartitionAcknowledgements {
     pub batches: Vec<AcknowledgedBatch>,
 }
 
-/// The outcome of applying them. It is in effect already, but may not be stored yet.
+/// The outcome of applying a partition's acknowledgements. The change is in effect, but may not be stored yet.
 pub(super) struct AppliedAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
@@ -29,7 +29,7 @@ pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedB
     Ok(AcknowledgedBatch { first, last, kinds: kinds.ok_or(ErrorCode::InvalidRequest)? })
 }
 
-/// Renewals are only allowed in requests that say so.
+/// Rejects renewals unless the request sets `is_renew_ack`.
 pub(super) fn check_renewals(said: &[PartitionAcknowledgements], is_renewal: bool) -> Result<(), ErrorCode> {
     if !is_renewal && said.iter().any(|said| renews(&said.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }

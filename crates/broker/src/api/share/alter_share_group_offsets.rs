@@ -14,7 +14,7 @@ use crate::api::{CloseReason, Context, internal_topics};
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
-/// Answers once the offsets are stored.
+/// Responds once the offsets are stored.
 pub async fn handle(
     ctx: &Context,
     request: AlterShareGroupOffsetsRequest,
@@ -28,14 +28,14 @@ pub async fn handle(
         .map(|topic| (find(ctx, &topic.topic_name), topic))
         .map(|(id, topic)| (topic, id))
         .collect();
-    // The topics are added to the group first, so that the offsets are deleted with it.
+    // The topics are added to the group first, so that the offsets are deleted with the group.
     let added = topics.iter().filter_map(|(_, id)| id.ok()).collect();
     let epoch = match topics_of(ctx, &group, ShareTopicsChange { added, removed: Vec::new() }).await {
         Ok((true, epoch, _)) => epoch,
         Ok(_) => return Ok(reject(ErrorCode::NonEmptyGroup)),
         Err(error) => return Ok(reject(error)),
     };
-    // No member may have joined any share group yet.
+    // The share state topic does not exist yet if no member has ever joined a share group.
     internal_topics::create_share_state_topic(ctx).await;
     let mut responses = Vec::new();
     for (topic, id) in topics {

@@ -14,7 +14,7 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(DeleteShareGroupOffsetsRequest, Group(group_id), DeleteShareGroupOffsetsResponse {});
 
-/// Answers once nothing is stored of the topics.
+/// Responds once the topics' share state is deleted.
 pub async fn handle(
     ctx: &Context,
     request: DeleteShareGroupOffsetsRequest,
@@ -27,7 +27,8 @@ pub async fn handle(
         Ok(_) => return Ok(reject(ErrorCode::NonEmptyGroup)),
         Err(error) => return Ok(reject(error)),
     };
-    let (mut responses, mut removed) = (Vec::new(), Vec::new());
+    let mut responses = Vec::new();
+    let mut removed = Vec::new();
     for topic in request.topics {
         let found = find(ctx, &topic.topic_name);
         let partitions = known.iter().find(|(id, ..)| Ok(*id) == found).map(|(.., partitions)| partitions.as_slice());

@@ -26,7 +26,7 @@ const LIST_OFFSETS_VERSION: i16 = 7;
 /// How long a partition's leader is waited for.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Answers with what is stored.
+/// Returns the offsets that the share coordinators have stored.
 pub async fn handle(
     ctx: &Context,
     request: DescribeShareGroupOffsetsRequest,

@@ -1,4 +1,4 @@
-//! Share groups (KIP-932): members, the records that they hold, and what is stored of that.
+//! Share groups (KIP-932): membership, acquired records, and stored share state.
 
 mod acknowledging;
 pub(super) mod alter_share_group_offsets;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::serves_share_groups;
 use crate::api::Context;
 
-/// How long administrators wait for a share coordinator.
+/// How long admin requests wait for a share coordinator.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Applies `change` and returns the topics that the group has read.
@@ -36,7 +36,7 @@ pub(super) async fn ask(ctx: &Context, group: &Str, topic: Uuid, partition: i32,
     ctx.state.share_states.ask(&share_state::Request { key, action }, WAIT_TIMEOUT).await
 }
 
-/// Deletes what is stored of partitions. Returns the first error.
+/// Deletes the share state of partitions. Returns the first error.
 pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, partitions: &[i32]) -> ErrorCode {
     let deleted = join_all(partitions.iter().map(|partition| ask(ctx, group, topic, *partition, Action::Delete))).await;
     deleted.into_iter().find_map(Result::err).unwrap_or(ErrorCode::None)

@@ -14,15 +14,16 @@ use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::{CloseReason, Context};
 use crate::share::{FINAL, FIRST, ShareGroupSettings};
 
-/// Answers once everything is stored.
+/// Responds once the acknowledgements are stored.
 pub async fn handle(
     ctx: &Context,
     request: ShareAcknowledgeRequest,
     _version: i16,
 ) -> Result<ShareAcknowledgeResponse, CloseReason> {
-    let (group, member) = (request.group_id.clone(), request.member_id.clone());
+    let group = request.group_id.clone();
+    let member = request.member_id.clone();
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => acknowledge(ctx, who, request).await.unwrap_or_else(rejection),
+        Ok((group, member)) => acknowledge(ctx, group, member, request).await.unwrap_or_else(rejection),
         Err(error) => rejection(error),
     })
 }
@@ -33,7 +34,8 @@ fn rejection(error: ErrorCode) -> ShareAcknowledgeResponse {
 
 async fn acknowledge(
     ctx: &Context,
-    (group, member): (&Str, &Str),
+    group: &Str,
+    member: &Str,
     request: ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
     let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);

@@ -26,28 +26,33 @@ use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupS
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
-/// The pause before a partition is read again whose share coordinator was not available.
+/// The backoff before a partition is read again after its share coordinator was unavailable.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
 /// How many of the partitions that a request adds to its session are loaded at a time.
 const MAX_LOADING: usize = 256;
 
-/// What was found in each partition.
+/// The acquired records or the error of each partition.
 type FetchResults = BTreeMap<TopicIdPartition, Result<AcquiredBatches, ErrorCode>>;
 
-/// Answers as soon as there are records, or when the member's time is over. A member over its
-/// quota acquires no records, but its acknowledgements are carried out.
+/// Responds as soon as there are records, or when `max_wait_ms` expires. A member over its quota acquires no records,
+/// but its acknowledgements are applied.
 pub async fn handle(
     ctx: &Context,
     request: ShareFetchRequest,
     _version: i16,
 ) -> Result<HandlerResponse<ShareFetchResponse>, CloseReason> {
-    let (group, member) = (request.group_id.clone(), request.member_id.clone());
-    let (space, mut memory) = (ctx.quotas.fetch_space(), ctx.state.responses.reservation());
+    let group = request.group_id.clone();
+    let member = request.member_id.clone();
+    let space = ctx.quotas.fetch_space();
+    let mut memory = ctx.state.responses.reservation();
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => fetch(ctx, who, &request, space.ok(), &mut memory).await.unwrap_or_else(rejection),
+        Ok((group, member)) => {
+            fetch(ctx, group, member, &request, space.ok(), &mut memory).await.unwrap_or_else(rejection)
+        }
         Err(error) => rejection(error),
     };
-    // Acquired records are always sent. Otherwise they would be locked for nobody.
+    // Acquired records are sent even if they exceed the quota. Otherwise they would stay locked without being
+    // delivered.
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let bytes = partitions.filter_map(|partition| partition.records.as_ref()).map(Records::len).sum();
     let throttle = space.err().unwrap_or_else(|| ctx.quotas.charge_fetch(bytes));
@@ -60,7 +65,8 @@ fn rejection(error: ErrorCode) -> ShareFetchResponse {
 
 async fn fetch(
     ctx: &Context,
-    (group, member): (&Str, &Str),
+    group: &Str,
+    member: &Str,
     request: &ShareFetchRequest,
     quota_bytes: Option<usize>,
     memory: &mut Reservation,
@@ -75,7 +81,7 @@ async fn fetch(
         return Err(ErrorCode::InvalidRequest);
     }
     if epoch == FIRST {
-        // Acknowledgements are stored in that topic.
+        // Acknowledgements are stored in the share state topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
@@ -106,7 +112,7 @@ async fn fetch(
                 fetch.read_until(deadline, quota_bytes).await;
             }
             results = fetch.results;
-            // As in Kafka, the first answer names all partitions.
+            // As in Kafka, the first response names all partitions.
             for at in added.into_iter().filter(|_| epoch == FIRST) {
                 results.entry(at).or_insert_with(|| Ok(AcquiredBatches::default()));
             }
@@ -136,9 +142,10 @@ fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, E
     said.collect()
 }
 
-/// The partitions that the request names: those that the member may read, and the others.
+/// Splits the requested partitions into those that the member may read, and errors for the rest.
 fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, FetchResults) {
-    let (mut allowed, mut rejected) = (Vec::new(), FetchResults::new());
+    let mut allowed = Vec::new();
+    let mut rejected = FetchResults::new();
     for topic in &request.topics {
         for asked in &topic.partitions {
             let partition = asked.partition_index;
@@ -191,7 +198,7 @@ struct Fetch<'a> {
 }
 
 impl Fetch<'_> {
-    /// Acquires records until there is something to answer, or the member's time is over.
+    /// Reads until there are records or errors to return, or the deadline has passed.
     async fn read_until(&mut self, deadline: Instant, quota_bytes: usize) {
         self.partitions.use_terms(self.terms, &self.ctx.state.metadata.load().acls);
         loop {
@@ -210,14 +217,16 @@ impl Fetch<'_> {
         }
     }
 
-    /// Reads each partition that is due once, until a batch does not fit into the answer. A
-    /// partition that got nothing for that reason is the first of the next answer. Returns the
-    /// bytes of the answer, and whether it is full.
+    /// Reads each partition that is due once, until a batch does not fit into the response. A partition that got
+    /// nothing for that reason is the first of the next response. Returns the bytes of the response, and whether it is
+    /// full.
     async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
         let bytes_max =
             usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes).min(quota_bytes);
-        let (mut bytes, mut space, mut is_full) = (0, i64::from(request.max_records), false);
+        let mut bytes = 0;
+        let mut space = i64::from(request.max_records);
+        let mut is_full = false;
         while space > 0
             && !is_full
             && (bytes == 0 || bytes < bytes_max)
@@ -225,12 +234,13 @@ impl Fetch<'_> {
         {
             // If the request is dropped while it reads, the next one reads this partition.
             self.partitions.look_again(at, Some(Duration::ZERO));
-            match self.read_one(at, space, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
+            match self.read_one(at, space, bytes_max.saturating_sub(bytes), bytes == 0).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
                     is_full = batches.is_response_full;
                     if !batches.acquired.is_empty() {
-                        (bytes, space) = (bytes + batches.bytes(), space - batches.count());
+                        bytes += batches.bytes();
+                        space -= batches.count();
                         ctx.state.replicas.count_sent(at, batches.bytes());
                         self.results.insert(at, Ok(batches));
                     } else if is_full {
@@ -250,12 +260,13 @@ impl Fetch<'_> {
         &mut self,
         at: TopicIdPartition,
         records_max: i64,
-        bytes: (usize, bool),
+        max_bytes: usize,
+        at_least_one: bool,
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         if let Some(error) = self.failed.remove(&at) {
             return Err(error);
         }
-        // The right may have been revoked since the partition was added to the session.
+        // The permission may have been revoked since the partition was added to the session.
         resolve(self.ctx, at.topic_id.0, at.partition)?;
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let wish = AcquireRequest {
@@ -265,7 +276,7 @@ impl Fetch<'_> {
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
         let driver = self.ctx.state.share.partition(self.group, at, self.terms).await?;
-        driver.fetch(self.terms, wish, bytes, news, self.memory).await
+        driver.fetch(self.terms, wish, (max_bytes, at_least_one), news, self.memory).await
     }
 }
 

@@ -14,7 +14,7 @@ use super::serves_share_groups;
 use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// Answers with what is committed.
+/// Describes the committed state of each group.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupDescribeRequest,

@@ -9,7 +9,7 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
 
-/// Answers once what the heartbeat has changed is committed.
+/// Responds once the heartbeat's changes to the group are committed.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupHeartbeatRequest,
@@ -17,7 +17,7 @@ pub async fn handle(
 ) -> Result<ShareGroupHeartbeatResponse, CloseReason> {
     let rejected = check(ctx, &request);
     if rejected.is_ok() {
-        // The member's fetches need it.
+        // The member's ShareFetch requests will need the share state topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let request = Request::ShareGroupHeartbeat(request);

@@ -101,7 +101,7 @@ fn change(asked: &write::PartitionData, version: i16) -> Change {
         state_epoch: asked.state_epoch,
         leader_epoch: asked.leader_epoch,
         start: asked.start_offset,
-        // Version 0 has no such field.
+        // Version 0 has no `delivery_complete_count`.
         finished_count: if version == 0 { 0 } else { asked.delivery_complete_count },
         batches: asked.state_batches.iter().map(batch).collect(),
     }

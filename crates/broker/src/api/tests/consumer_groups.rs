@@ -22,7 +22,7 @@ fn coordinator() -> SoleBroker {
     sole
 }
 
-/// Asks until the group's partition is loaded.
+/// Joins the group, retrying while its coordinator loads.
 async fn join(sole: &SoleBroker) -> ConsumerGroupHeartbeatResponse {
     let request = ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),

@@ -60,7 +60,7 @@ async fn who_waits_on_a_topic_hears_that_it_is_deleted_once_metadata_says_so() {
         }
         tokio::task::yield_now().await;
     }
-    // A request in between finds the topic in the metadata, but no replica.
+    // A request before the deletion is published finds the topic in the metadata, but no replica.
     let mut listed = pin!(sole.list_offsets(-1, 1, 7));
     assert!(poll!(&mut listed).is_pending());
     broker.state.metadata.publish(deleted_at.unwrap());

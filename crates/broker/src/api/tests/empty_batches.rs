@@ -1,4 +1,4 @@
-//! What consumers get of batches that compaction has emptied.
+//! How Fetch returns batches that compaction has emptied.
 
 use raftsman_records::{BatchHeader, Compression, empty_batch, split_batches};
 use raftsman_replica::{Acks, AppendOrigin};

@@ -25,7 +25,7 @@ fn from(topic: TopicId, fetch_offset: i64) -> FetchTopic {
 }
 
 impl Reader<'_> {
-    /// A client that reads both topics from their start, and its first answer.
+    /// A client that reads both topics from their start, and its first response.
     async fn start(sole: &SoleBroker) -> (Reader<'_>, FetchResponse) {
         let mut reader = Reader { sole, id: 0, epoch: 0 };
         let response = reader.fetch(vec![from(AT.topic_id, 0), from(QUIET, 0)], 0).await;
@@ -45,7 +45,7 @@ impl Reader<'_> {
     }
 }
 
-/// The topics of an answer, each with whether it has records.
+/// The topics of a response, each with whether it has records.
 fn told(response: &FetchResponse) -> Vec<(TopicId, bool)> {
     assert_eq!(response.error_code, 0);
     let has_records = |topic: usize| {
@@ -83,7 +83,7 @@ async fn a_full_response_leaves_the_other_partitions_for_their_turn() {
         sole.produce(batch(Compression::None, &["a"]), 13).await;
     }
     sole.committed().await;
-    // Reading the second topic shows as an error.
+    // The second topic's offset is out of range, so reading it would cause a visible error.
     let request = FetchRequest { topics: vec![from(AT.topic_id, 0), from(QUIET, 9)], max_bytes: 1, ..reader.request() };
     assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), [(AT.topic_id, true)]);
     reader.epoch += 1;
@@ -112,12 +112,12 @@ async fn a_fetch_lets_other_connections_go_first_after_it_has_read_much() {
 async fn a_long_poll_of_a_session_ends_with_the_first_record() {
     let sole = with_two_topics();
     let (mut reader, _) = Reader::start(&sole).await;
-    // The first one runs until it has to wait, then the second.
+    // The fetch runs until it has to wait, and then the produce request runs.
     let (response, _) = tokio::join!(reader.fetch(vec![], 60_000), sole.produce(batch(Compression::None, &["a"]), 13));
     assert_eq!(told(&response), [(AT.topic_id, true)]);
 }
 
-/// The log start in an answer that has only one partition.
+/// The log start in a response that has only one partition.
 fn log_start(response: &FetchResponse) -> Option<i64> {
     response.responses.first().map(|topic| topic.partitions[0].log_start_offset)
 }
@@ -149,7 +149,7 @@ async fn a_session_hears_later_what_a_throttled_response_left_out() {
     }
     sole.committed().await;
     assert_eq!(told(&reader.fetch(vec![], 0).await), [(AT.topic_id, true)]);
-    // It reads on in one topic, and starts to read the other one again.
+    // The client continues in one topic, and removes and re-adds the other topic.
     let forgotten = ForgottenTopic { topic_id: QUIET.0, partitions: vec![0], ..Default::default() };
     let request = FetchRequest { forgotten_topics_data: vec![forgotten], ..reader.request() };
     assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), []);

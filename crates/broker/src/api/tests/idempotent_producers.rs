@@ -1,4 +1,4 @@
-//! The answers to idempotent producers that keep several batches in flight.
+//! The responses to idempotent producers that keep several batches in flight.
 
 use bytes::Bytes;
 use raftsman_records::{BatchBuilder, Compression};
@@ -22,7 +22,8 @@ async fn sequences(sole: &SoleBroker) -> Vec<Bytes> {
     sole.records().await.into_iter().map(|record| record.value.unwrap()).collect()
 }
 
-/// librdkafka answers OUT_OF_ORDER_SEQUENCE_NUMBER with a new producer epoch, and then sends all unacknowledged records again.
+/// librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER with a new producer epoch, and then sends all unacknowledged
+/// records again.
 #[tokio::test]
 async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_leader() {
     let mut sole = SoleBroker::new(&[]);

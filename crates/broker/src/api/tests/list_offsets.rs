@@ -10,7 +10,7 @@ use crate::api::data::list_offsets::COMMIT_TIMEOUT;
 
 const LATEST: i64 = -1;
 
-/// The answer to a producer with acks=1 does not wait for the flush, and the high watermark does.
+/// An acks=1 response does not wait for the flush, but the high watermark does.
 #[tokio::test]
 async fn who_has_written_a_record_finds_it_at_once() {
     let sole = SoleBroker::new(&[]);
@@ -28,7 +28,7 @@ async fn who_has_written_a_record_finds_it_at_once() {
             1 => (vec![sole.list_offsets(LATEST, 1, 7).await.offset], offset + 1),
             _ => (vec![sole.list_offsets(timestamp, 1, 7).await.offset], offset),
         };
-        // If the disk takes longer, the answer does not wait for it.
+        // The check is skipped after a slow flush, because the response does not wait beyond `COMMIT_TIMEOUT`.
         if asked.elapsed() < COMMIT_TIMEOUT {
             assert_eq!(found, [expected]);
             in_time += 1;
@@ -46,7 +46,7 @@ async fn what_is_never_committed_holds_up_no_response_for_long() {
     assert_eq!(sole.produce(batch(Compression::None, &["b"]), 9).await.error_code, 0);
     let listed = sole.list_offsets(LATEST, 1, 7).await;
     assert_eq!((listed.error_code, listed.offset), (0, 1));
-    // Tools that compare replicas see all that each has (DEBUGGING_REPLICA_ID).
+    // Tools that compare replicas see uncommitted records too (DEBUGGING_REPLICA_ID).
     let partition = ListOffsetsPartition { timestamp: LATEST, current_leader_epoch: -1, ..Default::default() };
     let topic = ListOffsetsTopic { name: Str::from("orders"), partitions: vec![partition] };
     let request = ListOffsetsRequest { replica_id: -2, topics: vec![topic], ..Default::default() };

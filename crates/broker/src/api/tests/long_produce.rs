@@ -1,4 +1,4 @@
-//! A produce request that takes long shares its thread.
+//! A slow produce request yields to the other connections of its thread.
 
 use futures::FutureExt;
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};

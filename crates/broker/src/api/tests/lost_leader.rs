@@ -1,4 +1,4 @@
-//! The answer to a client that asks for metadata because it has just lost a leader.
+//! The response to a client that asks for metadata because it has just lost a leader.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,7 +28,7 @@ fn with_broker_2(state: BrokerState) -> MetadataImage {
     image
 }
 
-/// The cluster after broker 2 is lost: 1 leads its partition 1 of `orders`.
+/// The cluster after broker 2 is lost: broker 1 has taken over partition 1 of `orders`.
 fn without_broker_2() -> MetadataImage {
     let mut image = cluster();
     image.version += 1;
@@ -56,7 +56,7 @@ async fn a_refresh_waits_for_the_successor_of_a_lost_leader() {
     let broker = broker_with_client_of_age(OLD_CONNECTION);
     broker.state.metadata.publish(Arc::new(with_broker_2(BrokerState::Unfenced)));
     broker.state.controller.report_unreachable(BrokerId(2));
-    // Polled second: the request waits already when the successor is published.
+    // This future is polled second, so the request is already waiting when the new leader is published.
     let elect = async { broker.state.metadata.publish(Arc::new(without_broker_2())) };
     let ((leader, nodes), ()) = tokio::join!(biased; leader_of_partition_1(&broker), elect);
     assert_eq!(leader, 1, "the answer names the successor");

@@ -61,8 +61,7 @@ async fn every_version_describes_brokers_topics_and_leaders() {
     }
 }
 
-/// Otherwise one topic with many partitions, asked for under a hundred thousand names, makes an
-/// answer of gigabytes.
+/// Without deduplication, requesting one large topic under 100,000 names would produce a response of gigabytes.
 #[tokio::test]
 async fn a_topic_asked_for_by_id_is_described_once_whatever_names_stand_beside_it() {
     let broker = TestBroker::of_cluster();
@@ -106,7 +105,7 @@ async fn unknown_and_impossible_topics_are_told_apart() {
 #[tokio::test]
 async fn a_topic_that_cannot_be_created_is_unknown() {
     let broker = TestBroker::of_cluster();
-    // There is no controller to create it.
+    // There is no controller to create the topic.
     let request = MetadataRequest { allow_auto_topic_creation: true, ..named(&["new"]) };
     let response = broker.ask(&request, 9).await.unwrap();
     assert_eq!(errors(&response), [ErrorCode::UnknownTopicOrPartition]);
@@ -254,7 +253,7 @@ async fn a_topic_is_found_as_soon_as_the_broker_has_received_it() {
     grown.topics.insert(ORDERS, Arc::new(topic));
     let (_offered, images) = tokio::sync::watch::channel(Arc::new(grown.clone()));
     broker.state.metadata.receive_from(images);
-    // Polled second: the request waits already when the metadata is applied.
+    // This future is polled second, so the request is already waiting when the metadata is applied.
     let apply = async { broker.state.metadata.publish(Arc::new(grown)) };
     let request = named(&["orders"]);
     let (response, ()) = tokio::join!(broker.ask(&request, 12), apply);

@@ -157,7 +157,7 @@ impl TestBroker {
         TestBroker { client: Mutex::new(client(&state, Instant::now())), state, directory: temporary }
     }
 
-    /// Goes on as a client that connected at this time.
+    /// Replaces the client connection with one that was opened at `connected_at`.
     pub(super) fn reconnect(&mut self, connected_at: Instant) {
         self.client = Mutex::new(client(&self.state, connected_at));
     }
@@ -167,7 +167,6 @@ impl TestBroker {
         TestBroker::new(cluster(), BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() })
     }
 
-    /// Sends a request in a version.
     pub(super) async fn request<R: Request>(&self, request: &R, version: i16) -> Result<Reply, CloseReason> {
         self.request_as("test", request, version).await
     }
@@ -195,7 +194,7 @@ impl TestBroker {
         dispatched.response.await
     }
 
-    /// Sends a request in a version and reads its answer.
+    /// Sends a request in a version and reads its response.
     pub(super) async fn ask<R: Request>(&self, request: &R, version: i16) -> Result<R::Response, CloseReason> {
         let reply = self.request(request, version).await?;
         let frame = reply.frame.expect("an answer").into_contiguous().slice(4..);
@@ -204,7 +203,7 @@ impl TestBroker {
         Ok(response)
     }
 
-    /// Sends a frame without its length prefix, and returns the answer's bytes.
+    /// Sends a frame without its length prefix, and returns the response's bytes.
     pub(super) async fn send(&self, frame: Vec<u8>) -> Result<Vec<u8>, CloseReason> {
         Ok(self.dispatch(frame.into()).await?.frame.expect("an answer").into_contiguous().to_vec())
     }

@@ -1,4 +1,4 @@
-//! Clients of before Kafka 0.11, on a topic that new ones share.
+//! Clients older than Kafka 0.11 that share a topic with newer clients.
 
 use bytes::Bytes;
 use raftsman_records::{
@@ -16,7 +16,7 @@ pub(super) fn old_set(format: LegacyFormat, compression: Compression, values: &[
     converter.into_bytes()
 }
 
-/// What an old client reads out of its answer: values, and the timestamps it was told.
+/// Decodes the values and timestamps of a legacy message set.
 fn read_old(set: &Bytes) -> (Vec<String>, Vec<i64>) {
     let limits = ValidationLimits { accept_legacy: true, ..ValidationLimits::at(WallTime(now_ms())) };
     let batch = validate(set, &limits).unwrap();

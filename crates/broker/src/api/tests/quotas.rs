@@ -1,4 +1,4 @@
-//! What clients over a quota get.
+//! Throttling of clients that exceed a quota.
 
 use std::time::Duration;
 
@@ -107,7 +107,7 @@ async fn brokers_are_exempt_and_clients_that_call_themselves_so_are_not() {
     for (id, is_exempt) in [(&*of_broker, true), ("broker-1", false), ("broker-1-guess", false), ("broker-2-", false)] {
         assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.unwrap().throttle.is_zero(), is_exempt, "{id}");
     }
-    // The quota of their address holds for them as well.
+    // The connection quota of an IP address applies to brokers as well.
     sole.set_quota(&[("ip", None)], QuotaKind::Connections, Some(1e-6));
     assert_eq!(sole.broker.state.quotas.admit_connection([127, 0, 0, 1].into()), Ok(()));
     for (id, is_served) in [(&*of_broker, true), ("broker-1", false)] {

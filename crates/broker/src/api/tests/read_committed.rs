@@ -1,4 +1,4 @@
-//! Transactions in a log, as one that Kafka wrote has them, and what `read_committed` consumers get of it (KIP-98).
+//! What `read_committed` consumers receive from a log with transactions as Kafka writes them (KIP-98).
 
 use bytes::Bytes;
 use raftsman_protocol::messages::fetch::PartitionData;
@@ -19,7 +19,7 @@ pub(super) fn marker(id: i64, commit: bool) -> Bytes {
     end_transaction_marker(ProducerId(id), ProducerEpoch(0), commit, 0, now_ms())
 }
 
-/// Base offsets of the batches of an answer, and the aborted transactions it tells of.
+/// Base offsets of the batches of a response, and the aborted transactions it lists.
 pub(super) fn told(data: PartitionData) -> (Vec<i64>, Option<Vec<(i64, i64)>>) {
     assert_eq!(data.error_code, 0);
     let batches = split_batches(data.records.unwrap().into_contiguous(), false);
@@ -54,7 +54,7 @@ async fn read_committed_is_told_what_was_aborted_and_given_what_is_decided() {
     for version in [4, 11, 12, 18] {
         let read = async |offset, max_bytes| told(sole.fetch_isolated(offset, max_bytes, version, 1).await);
         assert_eq!(read(0, all).await, (vec![0, 1, 2, 3, 4, 5], Some(vec![(1, 0)])), "Fetch {version}");
-        // Only aborted transactions with records in the answer are listed.
+        // Only aborted transactions with records in the response are listed.
         assert_eq!(read(1, 1).await, (vec![1], Some(vec![(1, 0)])), "Fetch {version}: its marker is still ahead");
         assert_eq!(read(3, all).await, (vec![3, 4, 5], Some(vec![(1, 0)])), "Fetch {version}");
         assert_eq!(read(4, all).await, (vec![4, 5], Some(vec![])), "Fetch {version}");

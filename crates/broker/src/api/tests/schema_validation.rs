@@ -35,7 +35,7 @@ async fn register(sole: &SoleBroker, id: i32) {
     replicas.committed(SCHEMAS, at.leader_epoch, at.last_offset, deadline).await.unwrap();
 }
 
-/// Sends batches of one idempotent producer without waiting for answers in between.
+/// Sends batches of one idempotent producer without waiting for responses in between.
 async fn in_flight(sole: &SoleBroker, batches: &[(i32, Option<&str>)]) -> Vec<ErrorCode> {
     let build = |(sequence, value): (i32, Option<&str>)| -> Bytes {
         let mut builder = BatchBuilder::new(Compression::None).producer(ProducerId(7), ProducerEpoch(0), sequence);

@@ -42,7 +42,7 @@ async fn leader() -> SoleBroker {
     sole
 }
 
-/// Asks until the group's partition is loaded.
+/// Joins the group, retrying while its coordinator loads.
 async fn join(sole: &SoleBroker, member: &'static str, topic: &'static str) -> ShareGroupHeartbeatResponse {
     let request = ShareGroupHeartbeatRequest {
         group_id: GROUP.into(),
@@ -146,11 +146,11 @@ async fn members_hold_different_records_and_what_they_say_lasts() {
     let counted: Vec<_> = sole.broker.state.share.acknowledged().by_kind().collect();
     assert_eq!(counted, [("Accept", 1), ("Release", 1), ("Reject", 1), ("Renew", 0)]);
 
-    // The next leader goes on with what was stored, and the members with new sessions.
+    // The new leader continues from the stored state, and the members open new sessions.
     sole.elect(Some(1));
     sole.committed().await;
     assert_eq!(acquired(fetch(&sole, "m1", 0).await), [(1, 1, 2)]);
-    // Their connection is lost, and with it what they hold.
+    // Losing the connection ends the members' sessions and releases their acquired records.
     sole.broker.reconnect(Instant::now());
     assert_eq!(fetch(&sole, "m1", 1).await.error_code, ErrorCode::ShareSessionNotFound.code());
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 1, 3)]);
@@ -206,7 +206,7 @@ async fn a_member_over_its_quota_acquires_nothing_and_its_acknowledgements_are_c
     produce_to(&sole, "orders", &["d"]).await;
     sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, Some(0.1));
     let request = |epoch| ShareFetchRequest { max_bytes: 1 << 20, ..fetch_request(GROUP, "m1", epoch, AT.topic_id.0) };
-    // One batch passes although the quota has no room for it.
+    // One batch passes although it exceeds the quota.
     let first = sole.broker.ask(&request(0), 2).await.unwrap();
     assert!(first.throttle_time_ms > 60_000, "{first:?}");
     assert_eq!(acquired(first), [(0, 2, 1)]);

@@ -29,12 +29,12 @@ pub struct SoleBroker {
 }
 
 impl SoleBroker {
-    /// With these settings of the topic. Must be called within a runtime.
+    /// Creates a broker with these topic settings. Must be called within a runtime.
     pub fn new(settings: &[(&str, &str)]) -> SoleBroker {
         SoleBroker::with_authorizer(settings, Authorizer::NONE)
     }
 
-    /// Its ACLs allow everything.
+    /// Creates a broker with this authorizer, and ACLs that allow everything.
     pub fn with_authorizer(settings: &[(&str, &str)], authorizer: Authorizer) -> SoleBroker {
         let config = BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::new(authorizer) };
         let broker_1 = broker(1, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]);
@@ -69,7 +69,7 @@ impl SoleBroker {
         state.metadata.publish(after);
     }
 
-    /// Adds a topic with one partition, which it leads.
+    /// Adds a topic with one partition, which the broker leads.
     pub fn add_topic(&mut self, name: &str, id: TopicId) {
         let partitions = self.image.topic(AT.topic_id).unwrap().partitions.clone();
         let topic = raftsman_metadata::TopicImage { id, name: name.into(), partitions };
@@ -119,7 +119,7 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// Adds a second in-sync replica that never answers, so that nothing is committed any more.
+    /// Adds a second in-sync replica that never responds, so that nothing is committed any more.
     pub fn add_silent_follower(&mut self) {
         self.add_follower(&[1, 2]);
     }
@@ -147,7 +147,7 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// Deletes the topic. The image that comes back is known to the replicas, and not yet to requests.
+    /// Deletes the topic. Returns the new image, which the replicas have applied but requests do not see yet.
     pub fn delete_topic(&self) -> Arc<MetadataImage> {
         let mut image = self.image.clone();
         image.version += 1;
@@ -188,7 +188,7 @@ impl SoleBroker {
         self.fetch_isolated(offset, max_bytes, version, 0).await
     }
 
-    /// The same, at an isolation level.
+    /// Like `fetch`, with an isolation level.
     pub async fn fetch_isolated(
         &self,
         offset: i64,

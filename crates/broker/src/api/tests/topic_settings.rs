@@ -1,6 +1,5 @@
-//! Topic settings have their effect at once, on the next request. Each test goes through settings that act on the same
-//! thing. (What only time brings about, and the room segments set aside, is tested with the log; what the controller
-//! judges, with the controller.)
+//! Topic settings take effect with the next request. Each test covers a group of related settings. Time-based behavior
+//! and preallocation are tested in the log crate, and validation in the controller crate.
 
 use std::time::Duration;
 
@@ -88,7 +87,7 @@ async fn max_decompressed_message_bytes() {
     assert_eq!(code(&sole, Compression::Gzip).await, 0);
 }
 
-/// Kafka's own tests use it to have small segments.
+/// Kafka's own tests use `internal.segment.bytes` to get small segments.
 #[tokio::test]
 async fn internal_segment_bytes() {
     let mut sole = SoleBroker::new(&[("segment.bytes", "1048576")]);
@@ -232,7 +231,8 @@ async fn retention_bytes_and_ms() {
 
 #[tokio::test]
 async fn flush_messages_and_ms() {
-    // Then nothing but these settings asks for a flush; checkpoints, which do, are far between in these tests.
+    // With `durability=written`, only the flush settings cause a flush. Checkpoints also flush, but are rare in these
+    // tests.
     let mut sole = SoleBroker::new(&[("durability", "written")]);
     sole.produce(batch(Compression::None, &["a"]), 9).await;
     let state = |sole: &SoleBroker| sole.broker.state.replicas.partition_state(AT).unwrap();

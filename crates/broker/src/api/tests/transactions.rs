@@ -1,4 +1,4 @@
-//! The answers to transactional requests that the handlers give before the coordinator decides.
+//! The responses to transactional requests that the handlers give before the coordinator decides.
 
 use raftsman_metadata::features;
 use raftsman_protocol::Str;

@@ -23,7 +23,7 @@ async fn the_table_is_the_registry() {
         let response = broker.ask(&request(), version).await.unwrap();
         assert_eq!(response.error_code, 0);
         let keys: Vec<i16> = response.api_keys.iter().map(|api| api.api_key).collect();
-        // Groups of the newer protocols are not finalized: of consumers, share groups and streams groups.
+        // The features for consumer, share and streams groups are not finalized, so their APIs are not listed.
         let is_finalized = |key: &i16| ![68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92, 93].contains(key);
         let expected: BTreeSet<i16> =
             APIS.iter().filter(|api| !api.key.is_extension()).map(|api| api.key.code()).filter(is_finalized).collect();
@@ -146,7 +146,7 @@ async fn features_that_start_at_0_are_for_clients_that_know_of_it() {
 #[tokio::test]
 async fn an_unknown_version_of_api_versions_gets_a_response_in_version_0() {
     let broker = TestBroker::of_cluster();
-    // Header version 2 with a body nobody knows.
+    // Header version 2 with an unknown body.
     let frame =
         [&18i16.to_be_bytes()[..], &99i16.to_be_bytes(), &5i32.to_be_bytes(), &[0xff, 0xff, 0, 1, 2, 3]].concat();
     let response = broker.send(frame).await.unwrap();
@@ -191,7 +191,7 @@ async fn what_is_not_served_ends_the_connection_with_a_line_that_says_why() {
         (9999, 0, "no API has the key 9999"),
         (-5, 0, "no API has the key -5"),
     ] {
-        // With the empty list of tagged fields that newer headers have.
+        // The zero byte is the empty list of tagged fields that newer headers have.
         let close = broker.send([header(key, version), vec![0]].concat()).await.unwrap_err();
         assert!(close.reason.contains(why), "{close}");
     }

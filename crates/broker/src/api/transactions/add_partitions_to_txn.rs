@@ -25,7 +25,7 @@ const FENCED_FROM: i16 = 2;
 /// From this version on brokers know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 5;
 
-/// Answers once the partitions are part of the transaction: all of them, or none if one is refused.
+/// Responds once the partitions are part of the transaction: all of them, or none if one is rejected.
 pub async fn handle(
     ctx: &Context,
     request: AddPartitionsToTxnRequest,
@@ -99,7 +99,7 @@ fn partitions_of(topic: &AddPartitionsToTxnTopic) -> impl Iterator<Item = Partit
     topic.partitions.iter().map(|partition| (topic.name.clone(), *partition))
 }
 
-/// The outcome if the coordinator need not be asked, because the client may not add a partition or there is none.
+/// Returns an error for every partition if any is unauthorized or unknown, or `None` if the coordinator can be asked.
 fn rejections(
     ctx: &Context,
     transaction: &AddPartitionsToTxnTransaction,
@@ -113,7 +113,7 @@ fn rejections(
         return Some(partitions.iter().map(|partition| (partition.clone(), rejected)).collect());
     }
     let image = ctx.state.metadata.load();
-    // As in Kafka. The offsets of groups come with AddOffsetsToTxn.
+    // As in Kafka, clients may not add internal topics. Group offsets are added with AddOffsetsToTxn.
     let may_write =
         |topic: &str| !is_internal_topic(topic) && ctx.is_authorized(Operation::Write, Resource::Topic(topic));
     let check = |partition: &Partition| {

@@ -14,8 +14,8 @@ const FENCED_FROM: i16 = 4;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 5;
 
-/// Without a transactional id, answers with an id that no other producer of the cluster has had, at epoch 0. With one, its
-/// coordinator fences the last producer, ends what that left open, and answers then.
+/// Without a transactional id, returns a new producer id at epoch 0. With a transactional id, responds after the
+/// coordinator has fenced the previous producer and ended its open transaction.
 pub async fn handle(
     ctx: &Context,
     request: InitProducerIdRequest,
@@ -24,7 +24,7 @@ pub async fn handle(
     if request.transactional_id.is_some() {
         return transactional(ctx, request, version).await;
     }
-    // The right to write to any topic is enough (KIP-679).
+    // The permission to write to any topic is enough (KIP-679).
     if !ctx.permits(Operation::IdempotentWrite, Resource::Cluster)
         && !ctx.is_authorized_for_any(Operation::Write, ResourceType::Topic)
     {
@@ -34,7 +34,7 @@ pub async fn handle(
         Ok(id) => Ok(InitProducerIdResponse { producer_id: id.0, producer_epoch: 0, ..Default::default() }),
         Err(error) => {
             tracing::info!(client = %ctx.peer.address, "cannot allocate a producer id: {error}");
-            // Retriable, and what Kafka says while it waits for a block of ids.
+            // Kafka returns the same retriable error while it waits for a block of ids.
             Ok(rejected(ErrorCode::CoordinatorLoadInProgress))
         }
     }

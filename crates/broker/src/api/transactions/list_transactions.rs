@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, ProducerId};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// The states that a filter may name. Transactions are never in the last two here.
+/// The states that a filter may name. Raftsman never uses `PrepareEpochFence` or `Dead`.
 const STATES: &[&str] = &[
     "Empty",
     "Ongoing",
@@ -22,7 +22,7 @@ const STATES: &[&str] = &[
     "Dead",
 ];
 
-/// Answers with those that pass all filters of the request.
+/// Lists the transactions that match all filters of the request.
 pub async fn handle(
     ctx: &Context,
     request: ListTransactionsRequest,

@@ -1,5 +1,5 @@
-//! WriteTxnMarkers (key 27): a transaction's coordinator, or an administrator, ends transactions in partitions that this
-//! broker leads.
+//! WriteTxnMarkers (key 27): a transaction's coordinator, or an administrator, ends transactions in partitions that
+//! this broker leads.
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
@@ -17,18 +17,18 @@ use crate::peers::Marker;
 /// From this `transaction.version` on, a marker has a higher epoch than the transaction's records.
 const BUMPS_EPOCH_FROM: i8 = 2;
 
-/// Answers once the markers of all partitions are committed.
+/// Responds once the markers of all partitions are committed.
 pub async fn handle(
     ctx: &Context,
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> Result<WriteTxnMarkersResponse, CloseReason> {
-    // A refusal names the right for administrators, because brokers have theirs.
+    // A denial is logged for Alter, the administrators' permission, because brokers already have ClusterAction.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
     let markers: Vec<Marker> = request.markers.into_iter().map(decoded).collect();
     let outcomes = match is_authorized {
-        // All are appended before the first is waited for.
+        // All markers are appended before any commit is awaited.
         true => join_all(markers.iter().map(|marker| ctx.state.markers.write_here(marker))).await,
         false => markers.iter().map(unauthorized).collect(),
     };
@@ -67,7 +67,7 @@ fn unauthorized(marker: &Marker) -> Vec<(Partition, ErrorCode)> {
 fn by_topic(outcomes: Vec<(Partition, ErrorCode)>) -> Vec<WritableTxnMarkerTopicResult> {
     let mut topics: Vec<WritableTxnMarkerTopicResult> = Vec::new();
     for ((name, partition_index), error) in outcomes {
-        // Coordinators and administrators expect errors of leaders, also for the partitions of groups.
+        // Senders expect a partition leader's errors, even where the group coordinator writes the marker.
         let error = match error {
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress => {
                 ErrorCode::NotLeaderOrFollower

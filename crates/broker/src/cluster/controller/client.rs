@@ -53,11 +53,11 @@ struct Inner {
 /// Whether a request whose outcome is unknown may be sent again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Repeat {
-    /// A repetition has no effect, because of epochs or the incarnation.
+    /// A retry is safe, because epochs or the incarnation id make the request idempotent.
     Harmless,
-    /// It might be carried out twice.
+    /// A retry could apply the request twice.
     Never,
-    /// Like `Never`, for a client's request: the broker cannot find out its outcome either.
+    /// Like `Never`, for a request forwarded from a client, whose outcome the broker cannot determine later.
     Forwarded,
 }
 
@@ -65,7 +65,7 @@ enum Repeat {
 #[derive(Debug)]
 pub(crate) enum ForwardOutcome {
     HandlerResponse(ForwardReply),
-    /// A controller of an earlier version answered.
+    /// A controller of an earlier version responded.
     Released(AdministerReply),
     /// The active controller has an earlier version without this request.
     NotServed,
@@ -80,7 +80,8 @@ impl ControllerClient {
         security: Security,
     ) -> ControllerClient {
         let controllers = Arc::new(Controllers::new(endpoints, security));
-        let (unreachable, unreported_directories) = (Mutex::default(), UnreportedDirectories::default());
+        let unreachable = Mutex::default();
+        let unreported_directories = UnreportedDirectories::default();
         ControllerClient {
             inner: Arc::new(Inner { runtime, broker_status, controllers, unreachable, unreported_directories }),
         }
@@ -108,10 +109,10 @@ impl ControllerClient {
         }
     }
 
-    /// Registers this start of the broker. The same start may repeat the request.
+    /// Registers this incarnation of the broker. The request is idempotent for the same incarnation.
     ///
     /// # Errors
-    /// [`ControllerError`] if no active controller answered within five seconds.
+    /// [`ControllerError`] if no active controller responded within five seconds.
     pub async fn register(&self, request: RegisterBrokerRequest) -> Result<RegisterBrokerReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {
             let request = request.clone();
@@ -133,8 +134,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Proposes changes of remote logs. Not repeated if the outcome is unknown: the repetition would be
-    /// refused, and that would look as if the change had not been made.
+    /// Proposes changes of remote logs. Not repeated if the outcome is unknown: the repetition would be rejected, and
+    /// that would look as if the change had not been made.
     pub(super) async fn send_alter_remote_logs(
         &self,
         request: AlterRemoteLogsRequest,
@@ -147,7 +148,7 @@ impl ControllerClient {
         .await
     }
 
-    /// Reports what is gone of deleted topics. Fills in the sender. Repetitions have no effect.
+    /// Reports which data of deleted topics has been removed. Fills in the sender. The request is idempotent.
     pub(crate) async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
         let request = ReportRemovalsRequest { sender: Some(self.sender()), ..request };
         let reply = self
@@ -193,22 +194,22 @@ impl ControllerClient {
     /// The quorum as the active controller describes it.
     ///
     /// # Errors
-    /// [`ControllerError`] if no active controller answered within five seconds.
+    /// [`ControllerError`] if no active controller responded within five seconds.
     pub async fn describe_quorum(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
             let reply = rpc.describe_quorum(DescribeQuorumRequest {}).await?;
-            // Every controller answers, but the others do not know the members' progress.
+            // Inactive controllers respond too, but do not know the members' progress.
             let quorum = reply.get_ref();
             if quorum.active_controller == Some(quorum.node_id) { Ok(reply) } else { Err(not_active(quorum)) }
         })
         .await
     }
 
-    /// The quorum as the first controller that answers knows it, active or not. That one may not
-    /// know the members' progress.
+    /// The quorum as described by the first controller that responds. An inactive controller may not know the members'
+    /// progress.
     ///
     /// # Errors
-    /// [`ControllerError`] if no controller answered within five seconds.
+    /// [`ControllerError`] if no controller responded within five seconds.
     pub(crate) async fn describe_quorum_as_known(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
             rpc.describe_quorum(DescribeQuorumRequest {}).await
@@ -216,13 +217,14 @@ impl ControllerClient {
         .await
     }
 
-    /// Sends this broker's clock and suspensions. `None` if the active controller is of release 0.2.0.
+    /// Sends this broker's clock and deletion suspensions. `None` if the active controller is of release 0.2.0.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
         timeout: Duration,
     ) -> Result<Option<CheckDeletionReply>, ControllerError> {
-        let (sender, suspensions) = (Some(self.sender()), suspensions_to_pb(&suspensions));
+        let sender = Some(self.sender());
+        let suspensions = suspensions_to_pb(&suspensions);
         self.call(timeout, Repeat::Harmless, move |mut rpc| {
             let wall_time_ms = WallTime::from(SystemTime::now()).0;
             let request =
@@ -275,15 +277,17 @@ impl ControllerClient {
         released: Option<administer_request::Operation>,
         timeout: Duration,
     ) -> Result<ForwardOutcome, ControllerError> {
-        let (sender, timeout_ms) = (Some(self.sender()), u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX));
+        let sender = Some(self.sender());
+        let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         let has_released_form = released.is_some();
-        // Creating no topics changes nothing, and shows whether the controller is active.
+        // If the request has no older form, an empty CreateTopics probes whether an old controller is active.
         let operation =
             released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
         let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };
         let request = ForwardRequest { sender, timeout_ms, ..request };
         self.call(timeout, Repeat::Forwarded, move |mut rpc| {
-            let (request, released) = (request.clone(), released.clone());
+            let request = request.clone();
+            let released = released.clone();
             async move {
                 match rpc.forward(request).await {
                     Ok(reply) => Ok(reply.map(ForwardOutcome::HandlerResponse)),
@@ -302,8 +306,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Runs a request on the client's runtime. The active controller may change at any time, so the
-    /// controllers are tried one after the other until one answers or the time is up.
+    /// Runs a request on the client's runtime. The active controller may change at any time, so the controllers are
+    /// tried one after the other until one responds or the time is up.
     async fn call<T, A, F>(&self, timeout: Duration, repeat: Repeat, attempt: A) -> Result<T, ControllerError>
     where
         T: Send + 'static,
@@ -316,7 +320,7 @@ impl ControllerClient {
             .inner
             .runtime
             .spawn(boxed(async move { search_and_call(&controllers, deadline, repeat, attempt).await }));
-        // The task only ends without an answer if the runtime is shutting down.
+        // The task only ends without a response if the runtime is shutting down.
         task.await.unwrap_or_else(|_| Err(ControllerError::Unknown("this broker is shutting down".to_owned())))
     }
 }
@@ -376,7 +380,8 @@ where
     }
 }
 
-/// The status that an inactive controller returns for other requests.
+/// Builds the status with which an inactive controller rejects requests, so that the search moves to the active
+/// controller.
 fn not_active(quorum: &DescribeQuorumReply) -> Status {
     let mut status = Status::unavailable("this controller is not active");
     let active = quorum.members.iter().find(|member| Some(member.node_id) == quorum.active_controller);

@@ -39,8 +39,7 @@ impl UnreportedDirectories {
         self.waiting.lock().iter().take(MAX_BATCH).map(|(at, directory)| (*at, *directory)).collect()
     }
 
-    /// Removes replicas that have been reported. Those that have moved since, or whose directory
-    /// has failed, stay.
+    /// Removes the reported replicas, except those that have since moved or whose directory has since failed.
     fn said(&self, batch: &BTreeMap<TopicIdPartition, DirectoryId>, failed_since: &BTreeSet<DirectoryId>) {
         let mut waiting = self.waiting.lock();
         waiting.retain(|at, directory| batch.get(at) != Some(directory) || failed_since.contains(directory));

@@ -1,7 +1,7 @@
 use raftsman_types::ErrorCode;
 
-/// Why the active controller did not answer. The first two cases must be kept apart: only after the
-/// first may a client be told that nothing happened.
+/// Why a request to the active controller failed. `Definite` and `Unknown` must be kept apart: after `Unknown`, a
+/// client must not be told that nothing happened.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ControllerError {
     /// The change was not made and will not be, because no controller received the request.
@@ -10,7 +10,7 @@ pub enum ControllerError {
     /// The change may or may not have been made.
     #[error("the active controller did not respond ({0}): the change may or may not have been made")]
     Unknown(String),
-    /// The controller answered with an error for the whole request.
+    /// The controller responded with an error for the whole request.
     #[error("the controller rejected the request: {0}")]
     Rejected(ErrorCode),
 }

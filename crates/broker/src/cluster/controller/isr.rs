@@ -86,7 +86,7 @@ fn results(reply: pb::AlterPartitionReply) -> Result<Vec<IsrChangeResult>, IsrCh
     if let Err(error) = super::client::check(reply.error_code) {
         return Err(IsrChangeFailure::NotTaken(error.to_string()));
     }
-    // The controller has decided. If its answer is unreadable, the metadata will show the result.
+    // The controller has decided. If its response is unreadable, the metadata will show the result.
     let unreadable = |error: ConvertError| IsrChangeFailure::Unknown(format!("its response is malformed: {error}"));
     reply.results.into_iter().map(result).collect::<Result<_, _>>().map_err(unreadable)
 }

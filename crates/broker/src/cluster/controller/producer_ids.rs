@@ -12,7 +12,7 @@ use crate::coordinator::NewProducerId;
 pub struct ProducerIds {
     controller: ControllerClient,
     block: Mutex<Range<i64>>,
-    /// Held while a block is fetched, so that many new producers at once need only one block.
+    /// Held while a block is fetched, so that concurrent new producers need only one block.
     refill: tokio::sync::Mutex<()>,
 }
 

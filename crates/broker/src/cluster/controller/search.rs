@@ -19,12 +19,12 @@ const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 const MIN_ATTEMPT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
-/// How long a controller that is stopped or cut off goes unnoticed.
+/// How long it takes to detect a controller that has stopped or is behind a network partition.
 const SILENCE_LIMIT: Duration = Duration::from_secs(1);
-/// The limit for [`Purpose::Forwarding`]. The default `request.timeout.ms` of clients.
+/// The silence limit for [`Purpose::Forwarding`], equal to the default `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// How long a controller may take to pass on what the active one has committed. The others learn of
-/// a commit with the active one's next message.
+/// How long an inactive controller may lag behind a commit. Inactive controllers learn of a commit only with the active
+/// controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The response to CreateTopics contains all settings of up to 10,000 topics.
@@ -35,7 +35,7 @@ const MAX_REPLY_BYTES: usize = 64 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Purpose {
     Requests,
-    /// Clients' requests. An interrupted one cannot be repeated, so it waits for a slow controller
+    /// Requests forwarded from clients. An interrupted request cannot be repeated, so it waits for a slow controller
     /// until that controller is [replaced](Controllers::replaced).
     Forwarding,
     Session,
@@ -47,9 +47,9 @@ pub(crate) enum Purpose {
 pub(crate) enum AttemptError {
     /// The controller is not active. It may know the address of the active one.
     NotActive(Option<String>),
-    /// The request was not sent, or was refused unread.
+    /// The request was not sent, or was rejected unread.
     Unsent(String),
-    /// All controllers refuse this request.
+    /// All controllers reject this request.
     Denied(String),
     /// The request was sent, and its outcome is unknown.
     Unknown(String),
@@ -63,8 +63,7 @@ pub(crate) struct Controllers {
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
-    /// When each controller last failed to answer. Only contains configured addresses and the hints
-    /// of one round.
+    /// When each controller last failed to respond. Only contains configured addresses and the hints of one round.
     failures: Mutex<HashMap<String, Instant>>,
 }
 
@@ -93,7 +92,7 @@ impl Controllers {
         }
     }
 
-    /// Starts with the controller that answered last.
+    /// Starts with the controller that responded last.
     pub(crate) fn search(&self) -> Search {
         Search { round: VecDeque::new(), rounds: 0, hints: 0, hint: self.active.borrow().clone() }
     }
@@ -114,14 +113,15 @@ impl Controllers {
             if search.rounds > 0 {
                 tokio::time::sleep(REDIAL_BACKOFF).await;
             }
-            (search.rounds, search.hints) = (search.rounds + 1, 0);
+            search.rounds += 1;
+            search.hints = 0;
             search.round = self.new_round();
         }
         search.round.pop_front()
     }
 
-    /// All controllers once. Those that failed recently come last, because a dead machine does not
-    /// even refuse connections.
+    /// Lists every controller once. Recently failed controllers come last, because connecting to a dead machine takes a
+    /// full timeout.
     fn new_round(&self) -> VecDeque<String> {
         let mut failures = self.failures.lock();
         failures.retain(|_, failed| failed.elapsed() < FAILED_LATELY);
@@ -129,8 +129,8 @@ impl Controllers {
         good.into_iter().chain(bad).collect()
     }
 
-    /// An open connection for the purpose. Connects now if there is none, so that a refused
-    /// connection means that nothing was sent.
+    /// An open connection for the purpose. Connects now if there is none, so that a failed connection means that
+    /// nothing was sent.
     pub(crate) async fn connect(&self, purpose: Purpose, address: &str) -> Result<Channel, AttemptError> {
         let key = (purpose, address.to_owned());
         if let Some(channel) = self.channels.lock().get(&key) {
@@ -148,7 +148,7 @@ impl Controllers {
         Ok(channel)
     }
 
-    /// Records that this controller answered as the active one.
+    /// Records that this controller responded as the active one.
     pub(crate) fn responded(&self, address: &str) {
         self.failures.lock().remove(address);
         self.active.send_if_modified(|active| {
@@ -179,8 +179,8 @@ impl Controllers {
         self.committed.send_if_modified(|known| std::mem::replace(known, version) != version);
     }
 
-    /// Returns when a version that an active controller at another address has reported is not
-    /// `received` in time.
+    /// Completes when the controller at `address` lags: another controller is active, and `received` has not reached
+    /// its committed version within `OUTDATED_AFTER`.
     pub(crate) async fn outdated(&self, address: &str, received: impl Fn() -> u64) {
         let mut committed = self.committed.subscribe();
         loop {
@@ -197,7 +197,7 @@ impl Controllers {
     /// follows the hint, if there is one.
     pub(crate) fn failed(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
-        // This connection is slow to notice a dead controller, so only the active one's is reused.
+        // A forwarding connection is slow to detect a dead controller, so it is kept only for the active controller.
         self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
         match error {
             // A hint to a controller that has just failed, or to the one that gave the hint, is
@@ -215,7 +215,7 @@ impl Controllers {
         }
     }
 
-    /// The error after a search without an answer.
+    /// The error after a search without a response.
     pub(crate) fn exhausted(&self, last: Option<AttemptError>) -> ControllerError {
         ControllerError::Definite(match last {
             None if self.endpoints.is_empty() => "no controller is configured".to_owned(),

@@ -20,15 +20,15 @@ pub(super) struct Script {
     pub(super) active: bool,
     pub(super) hint: Option<String>,
     pub(super) registration: RegisterBrokerReply,
-    /// The answer to heartbeats; `None` is silence.
+    /// The response to heartbeats; with `None`, the controller never responds.
     pub(super) heartbeat: Option<BrokerHeartbeatReply>,
     /// Updates for each metadata stream, one list per stream; streams beyond the lists get none.
     pub(super) feeds: Vec<Vec<MetadataUpdate>>,
-    /// The answer to forwarded requests; `None` never answers.
+    /// The response to forwarded requests; with `None`, the controller never responds.
     pub(super) forwarded: Option<ForwardReply>,
-    /// It is of an earlier version, which does not know `Forward`.
+    /// Whether the controller acts as an earlier version, which does not know `Forward`.
     pub(super) is_earlier: bool,
-    /// The answer to `Administer`; `None` never answers.
+    /// The response to `Administer`; with `None`, the controller never responds.
     pub(super) administered: Option<AdministerReply>,
     pub(super) registrations: Vec<RegisterBrokerRequest>,
     pub(super) heartbeats: Vec<BrokerHeartbeat>,
@@ -59,7 +59,7 @@ impl Default for Script {
 pub(super) struct FakeController {
     pub(super) address: SocketAddr,
     shared: Shared,
-    /// A runtime of its own, so that its connections die with it.
+    /// A separate runtime, so that stopping the controller closes its connections.
     runtime: Mutex<Option<Runtime>>,
 }
 
@@ -92,7 +92,7 @@ impl FakeController {
         change(&mut self.shared.script.lock())
     }
 
-    /// Waits until what was asked of it is as wanted.
+    /// Waits until the recorded requests satisfy `wanted`.
     pub(super) async fn until(&self, wanted: impl Fn(&Script) -> bool) {
         let mut changes = self.shared.changes.subscribe();
         while !wanted(&self.shared.script.lock()) {

@@ -1,4 +1,4 @@
-//! The broker's side of the conversation with controllers, against a controller that says what a test wants.
+//! Tests the broker's controller client, session and metadata stream against a scripted controller.
 
 mod fake_controller;
 mod requests;

@@ -17,7 +17,7 @@ pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
     ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, raftsman_net::Security::Plaintext)
 }
 
-/// Forwards a request and tells the version of the answer.
+/// Forwards a request and returns the metadata version of the response.
 async fn forward(client: &ControllerClient, timeout: Duration) -> Result<u64, ControllerError> {
     match client.forward(ForwardRequest::default(), None, timeout).await? {
         ForwardOutcome::HandlerResponse(reply) => Ok(reply.version),
@@ -45,7 +45,7 @@ async fn the_hint_of_a_passive_controller_is_followed() {
 async fn the_search_goes_on_until_somebody_is_active() {
     let first = FakeController::start(Script { active: false, ..responding() });
     let second = FakeController::start(Script { active: false, ..responding() });
-    // Each calls the other active. The client must neither spin nor give up before one of them is.
+    // Each controller names the other as active. The client must neither spin nor give up before one of them is.
     first.script(|script| script.hint = Some(second.address.to_string()));
     second.script(|script| script.hint = Some(first.address.to_string()));
     let client = client(vec![first.endpoint(), second.endpoint()]);

@@ -32,7 +32,7 @@ struct Epochs {
     wants_fence: AtomicBool,
     deposed: AtomicBool,
     missing: Mutex<MissingReplicas>,
-    /// How many heartbeats were answered.
+    /// The number of heartbeat responses.
     responses: watch::Sender<usize>,
 }
 
@@ -223,7 +223,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
 async fn a_broker_that_has_not_what_is_counted_on_registers_again_without_it() {
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
-    // By then its replicas know the registration.
+    // After the first heartbeat response, the broker's replicas know the registration.
     running.epochs.responses.subscribe().wait_for(|responses| *responses > 0).await.unwrap();
     let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition };
     *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), unconfirmed: [at(1)].into() };

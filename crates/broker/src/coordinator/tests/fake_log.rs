@@ -14,10 +14,10 @@ use raftsman_replica::{
     AppendError, Appended, DeleteRecordsError, FetchError, Fetched, PartitionState, ReplicaRole, TransactionMarker,
 };
 
-/// A log for every partition at once, of which a test says what is committed and what fails.
+/// One log that stands in for all partitions. The test controls commits and failures.
 pub struct FakeLog {
     inner: Mutex<Inner>,
-    /// Everything below is committed; `Err` ends all waiting.
+    /// The high watermark. `Err` fails all waits for commits.
     committed: watch::Sender<Result<Offset, AppendError>>,
 }
 
@@ -51,7 +51,7 @@ impl FakeLog {
         self.inner.lock().commits_at_once = false;
     }
 
-    /// Commits everything, and from now on at once.
+    /// Commits all batches, and commits later appends immediately.
     pub fn release_commits(&self) {
         let mut inner = self.inner.lock();
         inner.commits_at_once = true;
@@ -80,7 +80,7 @@ impl FakeLog {
         BatchHeader::parse(&self.inner.lock().batches.last().unwrap().1).unwrap()
     }
 
-    /// Puts a batch into the log as somebody else wrote it.
+    /// Appends a batch as if another leader had written it.
     pub fn put(&self, batch: Bytes) -> Offset {
         self.put_into(&mut self.inner.lock(), batch)
     }

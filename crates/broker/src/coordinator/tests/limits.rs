@@ -1,4 +1,4 @@
-//! Steps that are large for the topic.
+//! Tests of writes that approach or exceed the topic's size limits.
 
 use raftsman_metadata::ConfigResource;
 use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, split_batches};

@@ -1,4 +1,4 @@
-//! The driver over a log that does what a test says.
+//! Tests of the shard driver on a fake log.
 
 #[path = "../../../../coordinator/tests/suite/laws/errands.rs"]
 mod errands;
@@ -52,7 +52,7 @@ fn no_responses() -> Arc<super::runtime::CallSender<Groups>> {
 }
 
 impl Bench {
-    /// A coordinator that has not heard of any partition.
+    /// Creates a coordinator without partitions.
     fn new(log: FakeLog) -> Bench {
         Bench::with(log, CoordinatorConfig { initial_rebalance_delay: Duration::ZERO, ..Default::default() })
     }
@@ -76,7 +76,7 @@ impl Bench {
         self.service.publish(&delta, &self.image);
     }
 
-    /// There is an offsets topic of one partition, led by this broker, and a topic `t`.
+    /// Publishes a topic `t`, and an offsets topic with one partition that this broker leads.
     async fn lead(&mut self) {
         self.publish(vec![
             MetadataRecord::CreateTopic { name: OFFSETS_TOPIC.into(), topic_id: OFFSETS },
@@ -389,7 +389,7 @@ async fn losing_the_partition_completes_all_pending_requests() {
         let request_context = RequestContext { version: 3, client_id: "d".into(), client_host: "/127.0.0.1".into() };
         service.ask(&request_context, &join("")).await
     });
-    // The first member learns of the second as soon as that waits.
+    // The first member sees the rebalance once the second member's JoinGroup is waiting.
     let heartbeat =
         HeartbeatRequest { group_id: "m".into(), generation_id: 1, member_id: member.into(), ..Default::default() };
     let heartbeat = Request::Heartbeat(heartbeat);
@@ -447,7 +447,7 @@ async fn deleted_topics_take_their_offsets_along() {
     bench.publish(vec![MetadataRecord::DeleteTopic { topic_id: DATA }]);
     assert_eq!(bench.fetch().await, Ok(-1));
 
-    // And when the coordinator was away: its successor sees it when it loads.
+    // If the topic is deleted while no coordinator is active, the next coordinator notices when it loads.
     let log = FakeLog::default();
     log.put(batch(&[stored(9)]));
     let mut bench = Bench::new(log);
@@ -460,7 +460,8 @@ async fn deleted_topics_take_their_offsets_along() {
     assert_eq!(bench.fetch().await, Ok(-1), "another topic has the name now");
 }
 
-/// The replicas hear of metadata first: this broker leads again, after another one that has committed offsets.
+/// Replicas get metadata before the coordinator, so a stale shard can exist while this broker leads again, after
+/// another leader has committed offsets.
 #[tokio::test]
 async fn a_shard_that_another_leader_came_after_writes_nothing() {
     let mut bench = Bench::new(FakeLog::default());

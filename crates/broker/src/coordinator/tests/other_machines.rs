@@ -11,7 +11,7 @@ use super::*;
 use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 
-/// Leads the one partition of the errands' topic. Other brokers answer every errand with 7.
+/// Leads the only partition of the test machine's topic. Every call to another broker returns 7.
 fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
@@ -85,7 +85,7 @@ async fn records_of_a_transaction_name_its_producer() {
     runtime.shutdown();
 }
 
-/// Answers whether a panic would be contained.
+/// A state machine that replies whether a panic would be contained.
 #[derive(Debug)]
 struct Probe;
 

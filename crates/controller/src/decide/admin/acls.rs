@@ -19,9 +19,10 @@ use crate::decide::context::{Decision, Draft, RequestError, rejection};
 
 /// Kafka's limit for the ACLs that one request creates or deletes.
 const MAX_ACLS: usize = 10_000;
-/// The most text of these ACLs. An entry and a reply with it fit into a message between nodes.
+/// The maximum total size of the strings in one request's ACLs, so that the log entry and the reply
+/// each fit into a message between nodes.
 const MAX_TEXT_BYTES: usize = 3 << 20;
-/// This also bounds the depth of the index of names.
+/// The maximum length of a resource name, principal or host. Also bounds the depth of the ACL name index.
 const MAX_NAME_BYTES: usize = 2048;
 
 pub(super) fn create_acls(
@@ -47,8 +48,7 @@ pub(super) fn create_acls(
     draft.finish(CreateAclsResponse { results, ..Default::default() })
 }
 
-/// Each filter is applied to the ACLs as they were before the request. One that fails deletes
-/// nothing.
+/// Each filter is applied to the ACLs as they were before the request. A filter that fails deletes nothing.
 pub(super) fn delete_acls(
     call: &Call<'_>,
     request: &DeleteAclsRequest,
@@ -90,9 +90,9 @@ fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     }
 }
 
-/// The answer to each item of a request after which nodes would refuse each other.
+/// The error for every item of the request, if the resulting ACLs would deny the nodes access to each other.
 fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
-    // Short enough that 10,000 of them fit into a reply.
+    // The message is short enough that `MAX_ACLS` copies fit into a reply.
     const MESSAGE: &str = "Nodes do not authenticate and would be locked out. No DENY of ClusterAction may match them, and other ACLs \
          of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS --operation ClusterAction \
          --operation Describe --cluster";
@@ -126,7 +126,8 @@ pub(super) fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
         principal: creation.principal.as_str().into(),
         host: creation.host.as_str().into(),
     };
-    let (Acl { name, principal, host, .. }, cluster) = (&acl, Resource::Cluster.name());
+    let Acl { name, principal, host, .. } = &acl;
+    let cluster = Resource::Cluster.name();
     Err(invalid(if acl.resource_type == ResourceType::Cluster && **name != *cluster {
         format!("The only valid name for the CLUSTER resource is {cluster}")
     } else if name.is_empty() {
@@ -171,7 +172,7 @@ pub(super) fn new_id(image: &MetadataImage, rng: &mut impl Rng) -> Uuid {
     }
 }
 
-/// What the further filters of a request may still match.
+/// How much the remaining filters of a DeleteAcls request may still match.
 #[derive(Clone, Copy)]
 struct Capacity {
     acls: usize,

@@ -1,5 +1,5 @@
-//! How many partitions one request may create or delete under `controller_mutation_rate`
-//! (KIP-599). The actor charges the client's bucket afterwards, for the records that result.
+//! How many partitions one request may create or delete under `controller_mutation_rate` (KIP-599). The
+//! actor charges the client's token bucket afterwards, for the records that result.
 
 use raftsman_quota::Balance;
 use raftsman_types::ErrorCode;
@@ -10,21 +10,21 @@ use crate::decide::context::{RequestError, rejection};
 pub(super) struct Allowance {
     /// `None` if there is no limit.
     balance: Option<Balance>,
-    /// Whether the request's version knows THROTTLING_QUOTA_EXCEEDED. Older ones are carried out in
-    /// full, and then pause.
+    /// Whether the request's version supports THROTTLING_QUOTA_EXCEEDED. Requests of older versions are
+    /// executed in full, and the client is throttled afterwards.
     is_strict: bool,
     has_rejected: bool,
 }
 
 impl Allowance {
-    /// `strict_from` is the first version of the API that can be refused. A request that only
-    /// validates has no limit.
+    /// `strict_from` is the first version of the API that can be rejected for exceeding the quota. A
+    /// request that only validates has no limit.
     pub fn new(call: &Call<'_>, strict_from: i16, validate_only: bool) -> Allowance {
         let balance = call.context.mutations.filter(|_| !validate_only);
         Allowance { balance, is_strict: call.version >= strict_from, has_rejected: false }
     }
 
-    /// Admits the partitions of one topic, however many, unless the client is in debt.
+    /// Charges all partitions of one topic to the quota. A strict request is rejected if the quota is already exceeded.
     pub fn take(&mut self, partitions: usize) -> Result<(), RequestError> {
         let Some(balance) = &mut self.balance else { return Ok(()) };
         if self.is_strict && balance.tokens < 0.0 {

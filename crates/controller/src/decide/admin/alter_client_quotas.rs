@@ -62,7 +62,8 @@ pub(super) fn plan(
     entity: &QuotaEntity,
     ops: &[OpData],
 ) -> Result<Vec<MetadataRecord>, RequestError> {
-    let (mut keys, mut records) = (BTreeSet::new(), Vec::new());
+    let mut keys = BTreeSet::new();
+    let mut records = Vec::new();
     for OpData { key, value, remove } in ops {
         if !keys.insert(key) {
             return Err(invalid(format!("Duplicate quota key {key} not updating quota for this entity {entity}")));

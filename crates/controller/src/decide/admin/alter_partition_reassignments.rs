@@ -58,7 +58,8 @@ fn alter(
     wanted: &ReassignablePartition,
     may_change_factor: bool,
 ) -> Result<(), RequestError> {
-    let (image, index) = (draft.image(), wanted.partition_index);
+    let image = draft.image();
+    let index = wanted.partition_index;
     let unknown = |message| rejection(ErrorCode::UnknownTopicOrPartition, message);
     let topic = image.topic_by_name(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
     let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
@@ -67,7 +68,7 @@ fn alter(
         None if !before.is_moving() => {
             return Err(rejection(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
-        None => cancelled(call.context, draft, (topic, index), before, may_lose).ok_or_else(|| {
+        None => cancelled(call.context, draft, topic, index, before, may_lose).ok_or_else(|| {
             let message = format!(
                 "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
             );
@@ -77,13 +78,13 @@ fn alter(
             let target = broker_ids(replicas);
             check_manual_assignment(image, index, &target, None)?;
             check_not_cordoned(image, target.iter().filter(|id| !before.has_replica(**id)))?;
-            // During a reassignment, the target replicas count.
+            // During a reassignment, the replication factor is the number of target replicas.
             let factor = remaining(before).len();
             if !may_change_factor && target.len() != factor {
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
                 return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
             }
-            completed(call.context, draft, (topic, index), started(image, topic, before, &target))
+            completed(call.context, draft, topic, index, started(image, topic, before, &target))
         }
     };
     if let Some(change) = change_between(topic, index, before, &after) {

@@ -17,12 +17,12 @@ use rand::Rng;
 use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, rejection};
 
-/// The longest name and the longest salt. Both have to fit into the messages of a login.
+/// The maximum length of a user name or salt. Both have to fit into SCRAM authentication messages.
 const MAX_BYTES: usize = 1024;
 
 type Change = Result<MetadataRecord, RequestError>;
 
-/// Answers once for each user, with the user's first error. A user may have one change for each
+/// Returns one result for each user, with the user's first error. A user may have one change for each
 /// mechanism, and all are in one entry, so an old password never stays valid beside a new one.
 pub(super) fn alter_user_scram_credentials(
     call: &Call<'_>,

@@ -3,30 +3,30 @@ use raftsman_types::Caller;
 
 use crate::decide::context::DecisionContext;
 
-/// The situation, the caller and the API version of a forwarded request.
+/// The decision context, the caller and the API version of a forwarded request.
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
     pub(super) context: &'a DecisionContext<'a>,
     pub(super) caller: &'a Caller,
     pub(super) version: i16,
-    /// The rights that the API's line in the table states.
+    /// The permissions that the `apis!` table declares for this API.
     pub(super) permissions: &'static [Right],
 }
 
 impl Call<'_> {
-    /// Whether the caller has the right. A refusal is logged.
+    /// Whether the caller has the permission. A denial is logged.
     pub(super) fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource);
         self.context.authorizer.is_authorized(self.context.image, self.caller, operation, resource)
     }
 
-    /// Whether the caller has a right that it has not asked for. Nothing is logged.
+    /// Like `is_authorized`, but logs nothing. Used for operations that the caller has not requested.
     pub(super) fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource);
         self.context.authorizer.permits(self.context.image, self.caller, operation, resource)
     }
 
-    /// Whether the caller has one of two rights. A refusal is logged for the second.
+    /// Whether the caller has either permission. A denial is logged only for the second.
     pub(super) fn is_authorized_by_either(
         &self,
         first: (Operation, Resource<'_>),

@@ -1,5 +1,4 @@
-//! Changes of dynamic settings, all of a resource or single ones (KIP-339, KIP-226), and their
-//! consequences for partitions.
+//! Alters dynamic settings, fully or incrementally (KIP-226, KIP-339), and updates the affected partitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,7 +37,7 @@ pub(super) struct Alteration<'a> {
 pub(super) struct Change<'a> {
     pub(super) key: &'a str,
     pub(super) value: Option<&'a str>,
-    /// `None` if Kafka does not have this code.
+    /// `None` if the request has an unknown operation code.
     pub(super) kind: Option<ChangeKind>,
 }
 
@@ -201,7 +200,8 @@ fn plan(
         // As in Kafka, other broker settings may contradict each other until a topic uses them.
         let mut altered = image.clone();
         altered.configs.insert(resource.clone(), Arc::new(after.clone()));
-        let (broker, file) = (resource.name.parse().ok().map(BrokerId), &context.settings.file);
+        let broker = resource.name.parse().ok().map(BrokerId);
+        let file = &context.settings.file;
         let checked = altered.check_retention_defaults(broker, file, |name| before.get(name) != after.get(name));
         checked.map_err(|error| invalid(resource, &error))?;
         check_retention_unit(&altered, broker, file, |name| before.get(name) != after.get(name))?;
@@ -243,8 +243,8 @@ pub(super) fn check_tiering(
     Err(rejection(ErrorCode::InvalidConfig, message))
 }
 
-/// Kafka's error code for a refused setting. Brokers check their own settings and answer
-/// INVALID_REQUEST; what the controller refuses is INVALID_CONFIG.
+/// Rejects a setting with Kafka's error code: INVALID_REQUEST for settings that Kafka validates on the
+/// broker, and INVALID_CONFIG for those that it validates on the controller.
 fn invalid(resource: &ConfigResource, error: &InvalidConfig) -> RequestError {
     let by_controller = matches!(error, InvalidConfig::ClusterWideOnly(_) | InvalidConfig::MinInsyncReplicasNeeded);
     let code = match resource.resource_type {
@@ -363,7 +363,8 @@ fn changed_list(present: &str, value: &str, kind: ChangeKind) -> String {
     let split = |text: &str| -> Vec<String> {
         text.split(',').map(str::trim).filter(|element| !element.is_empty()).map(str::to_owned).collect()
     };
-    let (mut list, named) = (split(present), split(value));
+    let mut list = split(present);
+    let named = split(value);
     if kind == ChangeKind::Append {
         for element in named {
             if !list.contains(&element) {
@@ -423,8 +424,9 @@ fn concerned(
     }
 }
 
-/// A leader may not have noticed yet that tiering was off. Its remote log must not bring back what
-/// was deleted meanwhile, so it becomes a backup, and the leader's pending change no longer applies.
+/// Turns a topic's leftover remote logs into backups when tiering is enabled. A leader may not have
+/// noticed that tiering was off, and its remote log must not resurrect records that were deleted
+/// meanwhile. The new version invalidates the leader's pending change.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in concerned(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };
@@ -436,9 +438,8 @@ fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     }
 }
 
-/// Replicas that were eligible under another minimum may not be under this one (KIP-966).
-/// Partitions without a leader keep theirs: nothing is committed there whatever the minimum is, and
-/// otherwise they could never get a leader.
+/// Clears the ELRs, because eligibility depends on `min.insync.replicas` (KIP-966). Leaderless partitions keep their
+/// ELR: they commit nothing under any minimum, and could never elect a leader without it.
 pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in concerned(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some()) {
         let Some(before) = topic.partition(partition) else { continue };
@@ -451,8 +452,8 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
     }
 }
 
-/// A weaker durability applies from now on to everything it may have acknowledged. A stronger one
-/// does not repair what was acknowledged before, so the recorded one stays.
+/// Records a weaker durability in the affected partitions. A stronger durability is not recorded,
+/// because it does not protect the records that were acknowledged earlier.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
     for (topic, partition) in concerned(draft.image(), resource, |_| true) {
         let Some(before) = topic.partition(partition) else { continue };
@@ -465,7 +466,7 @@ fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &Me
     }
 }
 
-/// Refuses a new retention in hours or minutes that would override one in a finer unit. In Kafka the
+/// Rejects a new retention in hours or minutes that would override one in a finer unit. In Kafka the
 /// finer unit wins, wherever it is set.
 fn check_retention_unit(
     image: &MetadataImage,

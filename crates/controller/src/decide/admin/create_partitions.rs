@@ -89,7 +89,7 @@ pub(super) fn plan(
         return Err(rejection(ErrorCode::InvalidPartitions, message));
     }
     let added = (topic.count - present) as usize;
-    // During a reassignment, the target replicas count.
+    // During a reassignment, the replication factor is the number of target replicas.
     let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
     check_limits(added, replication_factor, *space)?;
     let Some(assignments) = &topic.assignments else {

@@ -62,7 +62,7 @@ pub(super) fn create_topics(
         };
         let created = source.and_then(|source| {
             if let Some(source) = source {
-                let id = topic_sources::create(call, &mut draft, (topic, &source), (&mut space, &mut allowance), rng)?;
+                let id = topic_sources::create(call, &mut draft, topic, &source, &mut space, &mut allowance, rng)?;
                 return Ok(result(call, draft.image(), topic, id, None));
             }
             let plan = plan(call.context, draft.image(), topic, &mut space, rng)?;
@@ -122,7 +122,8 @@ fn result(
     topic_id: TopicId,
     warning: Option<String>,
 ) -> CreatableTopicResult {
-    let (name, added) = (&topic.name, image.topic(topic_id));
+    let name = &topic.name;
+    let added = image.topic(topic_id);
     let partition_count = added.map_or(-1, |added| added.partitions.len() as i32);
     let replication_factor = added.and_then(|added| added.partition(0)).map_or(-1, |first| first.replicas.len() as i16);
     let created = CreatableTopicResult {
@@ -264,8 +265,7 @@ fn check_configs(
             return Err(rejection(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
         }
     }
-    // As in Kafka, settings of the cluster do not cause a topic without its own settings to be
-    // refused.
+    // As in Kafka, a topic without overrides is not rejected for conflicts among the cluster's defaults.
     if !configs.is_empty() {
         check_tiering(context, image, &Settings::new(), &configs)?;
         image.check_topic_settings(&configs, &context.settings.file).map_err(|error| invalid(error.to_string()))?;
@@ -323,7 +323,8 @@ fn manual_assignment(
     let mut by_partition = BTreeMap::new();
     let mut replication_factor = None;
     for assignment in &topic.assignments {
-        let (partition, replicas) = (assignment.partition_index, broker_ids(&assignment.broker_ids));
+        let partition = assignment.partition_index;
+        let replicas = broker_ids(&assignment.broker_ids);
         check_manual_assignment(image, partition, &replicas, replication_factor)?;
         check_not_cordoned(image, &replicas)?;
         replication_factor = Some(replicas.len());

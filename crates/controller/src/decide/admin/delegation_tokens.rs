@@ -18,11 +18,11 @@ use rand::{Rng, RngExt};
 use super::call::Call;
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// Every user who can log in may ask for tokens, so their number and size are limited.
+/// Every authenticated user may request tokens, so their number and size are limited.
 const MAX_TOKENS: usize = 50_000;
 const MAX_TOKENS_OF_REQUESTER: usize = 10_000;
 const MAX_RENEWERS: usize = 100;
-/// The names of a token's owner, requester and renewers together.
+/// The maximum combined length of the names of a token's owner, requester and renewers.
 const MAX_NAME_BYTES: usize = 4096;
 
 const USER: &str = "User";
@@ -135,7 +135,7 @@ pub(super) fn renew(
     })
 }
 
-/// A negative period removes the token at once, also one that has expired.
+/// A negative period removes the token immediately, even if it has already expired.
 pub(super) fn expire(
     call: &Call<'_>,
     request: &ExpireDelegationTokenRequest,
@@ -165,12 +165,12 @@ pub(in crate::decide) fn remove_expired_tokens(context: &DecisionContext<'_>) ->
     draft.finish(())
 }
 
-/// The node that the client is connected to has checked its listener.
+/// The calling user, if it may make token requests. The node that received the request has checked the listener.
 fn requester<'a>(call: &Call<'a>) -> Result<&'a str, ErrorCode> {
     call.caller.token_requester().ok_or(ErrorCode::DelegationTokenRequestNotAllowed)
 }
 
-/// The key, if the cluster can have tokens.
+/// The secret key for tokens. Fails if tokens are disabled, or if the metadata version does not support them.
 fn key<'a>(call: &Call<'a>) -> Result<&'a TokenKey, ErrorCode> {
     let key = call.context.settings.tokens.key.as_ref().ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
     let any_token = MetadataRecord::SetDelegationToken(Arc::default());
@@ -178,7 +178,7 @@ fn key<'a>(call: &Call<'a>) -> Result<&'a TokenKey, ErrorCode> {
     Ok(key)
 }
 
-/// The token with this HMAC. One that was issued under another key does not count.
+/// Finds the token with this HMAC. Tokens that were issued under another secret key are ignored.
 fn find<'a>(call: &Call<'a>, hmac: &[u8]) -> Result<&'a DelegationToken, ErrorCode> {
     requester(call)?;
     let key = key(call)?;
@@ -214,7 +214,7 @@ fn decided(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), ErrorCod
     }
 }
 
-/// The period that a client asked for. Zero or less asks for the limit.
+/// The requested period, capped at the limit. Zero or less selects the limit.
 fn at_most(asked_ms: i64, limit_ms: i64) -> i64 {
     if asked_ms > 0 { asked_ms.min(limit_ms) } else { limit_ms }
 }

@@ -96,7 +96,7 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
     })
 }
 
-/// The right to delete on the cluster implies Describe and Delete on every topic.
+/// The Delete permission on the cluster implies Describe and Delete on every topic.
 fn may(call: &Call<'_>, operation: Operation, name: &str) -> bool {
     call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (operation, Resource::Topic(name)))
 }
@@ -109,8 +109,8 @@ fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a A
 }
 
 fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: Option<Str>) -> DeletableTopicResult {
-    // Whatever the error, only a client that may describe a topic learns its name or id. One that
-    // may not delete it never learns the id.
+    // Whatever the error, only a client that may describe a topic learns its name or id. A client that
+    // may not delete the topic never learns the id.
     let may_describe = |name| {
         call.permits(Operation::Delete, Resource::Cluster) || call.permits(Operation::Describe, Resource::Topic(name))
     };

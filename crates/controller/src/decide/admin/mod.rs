@@ -53,15 +53,15 @@ use crate::decide::context::{BrokerReference, Decision, DecisionContext, Request
 /// A client's request, with what the controller has to know about the client.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Forwarded {
-    /// The broker that forwards it; broker `NONE` if it came to a controller.
+    /// The forwarding broker, or `BrokerId::NONE` if the client sent the request directly to a controller.
     pub sender: BrokerReference,
     pub caller: Caller,
     pub version: i16,
     pub request: KafkaRequest,
 }
 
-/// Declares the table: each API with its request, the function that decides it, and the rights
-/// that this function asks for.
+/// Declares the table: each API with its request, the function that decides it, and the permissions
+/// that this function checks.
 macro_rules! apis {
     ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),*];)*) => {
         /// A request of one of the APIs that change the metadata.
@@ -105,7 +105,7 @@ macro_rules! apis {
             /// Writes the response's body.
             ///
             /// # Errors
-            /// The version cannot hold it.
+            /// The response cannot be represented in this version.
             pub fn encode(&self, version: i16) -> Result<Bytes, EncodeError> {
                 let mut writer = Writer::new();
                 match self {

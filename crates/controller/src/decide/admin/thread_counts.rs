@@ -15,7 +15,7 @@ const SETTINGS: [Setting<i32>; 5] = [
     node::NUM_REPLICA_FETCHERS,
 ];
 
-/// Refuses a number of threads that is less than half of the present one, or more than double.
+/// Rejects a thread count that is less than half, or more than double, the current count.
 pub(super) fn check_thread_count(
     image: &MetadataImage,
     file: &StaticSettings,
@@ -38,7 +38,8 @@ pub(super) fn check_thread_count(
     })
 }
 
-/// The upper bound of a default that follows the broker's cores, which the controller does not know. 0 for other settings.
+/// The upper bound of a default that depends on the broker's CPU count, which the controller does not
+/// know. Returns 0 for other settings.
 fn largest_default(key: &str) -> i64 {
     let bounds = [(node::NUM_REPLICA_FETCHERS, 8), (node::NUM_NETWORK_THREADS, 16)];
     bounds.iter().find(|(setting, _)| setting.name() == key).map_or(0, |(_, bound)| *bound)

@@ -20,7 +20,7 @@ use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{check_limits, first_state};
 use crate::decide::partitions::deleted;
 
-/// Leaves room for a billion elections.
+/// The limit for a restored partition's leader epoch. A billion more elections fit before the epoch overflows.
 const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
 
 /// The source that a topic of a request names, if any.
@@ -29,13 +29,15 @@ pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, R
     TopicSource::from_entries(entries).map_err(invalid)
 }
 
-/// Creates a topic for a caller that may create one of this name, and returns its id. A request that
-/// has been carried out already succeeds and changes nothing.
+/// Restores or undeletes a topic, and returns its ID. The Create permission has already been checked.
+/// Repeating a completed request succeeds and changes nothing.
 pub(super) fn create(
     call: &Call<'_>,
     draft: &mut Draft,
-    (topic, source): (&CreatableTopic, &TopicSource),
-    (space, allowance): (&mut usize, &mut Allowance),
+    topic: &CreatableTopic,
+    source: &TopicSource,
+    space: &mut usize,
+    allowance: &mut Allowance,
     rng: &mut impl Rng,
 ) -> Result<TopicId, RequestError> {
     if !features::has_remote_logs(draft.image()) {
@@ -57,7 +59,7 @@ pub(super) fn create(
         return Ok(topic_id);
     }
     match source {
-        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, (space, allowance))?,
+        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, space, allowance)?,
         TopicSource::Backup(restored) => {
             let plan = plan(call.context, draft.image(), topic, space, rng)?;
             check_restored(draft.image(), restored, &plan)?;
@@ -78,7 +80,8 @@ fn undelete(
     draft: &mut Draft,
     name: &str,
     topic_id: TopicId,
-    (space, allowance): (&mut usize, &mut Allowance),
+    space: &mut usize,
+    allowance: &mut Allowance,
 ) -> Result<(), RequestError> {
     let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
         let message =
@@ -115,17 +118,19 @@ fn undelete(
 
 fn check_restored(image: &MetadataImage, restored: &RestoredTopic, plan: &Plan) -> Result<(), RequestError> {
     let id = restored.topic_id;
-    // The folder of a deleted topic is going to be emptied.
+    // A deleted topic's ID cannot be reused, because its objects in object storage are going to be deleted.
     let is_deleted = image.deleted_topics.contains_key(&id) || image.abandoned_prefixes.contains_key(&id);
     if id.0.is_zero() || is_deleted || image.topic(id).is_some() {
         return Err(invalid(format!("The topic id {id} is in use, or was until recently: restore with a new id.")));
     }
     if restored.partitions.len() != plan.replicas.len() {
-        let (restored, planned) = (restored.partitions.len(), plan.replicas.len());
+        let restored = restored.partitions.len();
+        let planned = plan.replicas.len();
         return Err(invalid(format!("The topic has {planned} partitions, but its source describes {restored}.")));
     }
     for (index, partition) in restored.partitions.iter().enumerate() {
-        let (epoch, log) = (partition.leader_epoch, partition.log.as_ref());
+        let epoch = partition.leader_epoch;
+        let log = partition.log.as_ref();
         let problem = if !(0..=MAX_FIRST_LEADER_EPOCH).contains(&epoch.0) {
             "its leader epoch is out of range"
         } else if log.is_some_and(|log| log.last_epoch >= epoch) {

@@ -14,7 +14,8 @@ pub(super) fn unregister_controller(
     request: &UnregisterControllerRequest,
     _rng: &mut impl Rng,
 ) -> Decision<UnregisterControllerResponse> {
-    let (image, controller) = (call.context.image, BrokerId(request.controller_id));
+    let image = call.context.image;
+    let controller = BrokerId(request.controller_id);
     let (code, message) = if !call.is_authorized(Operation::Alter, Resource::Cluster) {
         (ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.".to_owned())
     } else if image.controller.is_some_and(|(active, _)| active == controller) {

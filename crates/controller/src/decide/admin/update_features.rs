@@ -45,7 +45,8 @@ pub(super) fn update_features(
                 // Replicas that were eligible under the earlier rule may not be under this one.
                 clear_elr(&mut draft, &ConfigResource::cluster());
             }
-            let (name, level) = ((&update.feature).into(), update.max_version_level);
+            let name = (&update.feature).into();
+            let level = update.max_version_level;
             draft.push(MetadataRecord::SetFeatureLevel { name, level });
         }
     }
@@ -55,8 +56,9 @@ pub(super) fn update_features(
 /// Checks whether the update is allowed. Every controller of the quorum and every registered broker
 /// has to support the new level.
 fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError> {
-    let (name, level, present) =
-        (&*update.feature, update.max_version_level, call.context.image.feature_level(&update.feature));
+    let name = &*update.feature;
+    let level = update.max_version_level;
+    let present = call.context.image.feature_level(&update.feature);
     let invalid = |why: String| {
         let message = format!("Invalid update version {level} for feature {name}. {why}");
         Err(rejection(ErrorCode::InvalidUpdateVersion, message))

@@ -19,13 +19,15 @@ pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static
         .then_some("another broker is demoted, and only one broker or rack is demoted at a time")
 }
 
-/// The demotion comes before the changes of partitions. Otherwise a leader could add the broker again.
+/// Demotes a broker. The demotion record precedes the partition changes, so that no leader adds the
+/// broker back to an ISR.
 pub(in crate::decide) fn demote(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
     demotion: Demotion,
 ) -> Result<Decision<()>, RequestError> {
-    let (image, id) = (context.image, broker.broker);
+    let image = context.image;
+    let id = broker.broker;
     check_sender(image, broker)?;
     let is_serving = image.is_active(id) && !(context.is_stopping)(id);
     if !is_serving || image.is_demoted(id) || why_not_demotable(image, id).is_some() {
@@ -66,7 +68,8 @@ fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
     others.any(|other| context.image.is_active(*other) && (context.is_stopping)(*other))
 }
 
-/// Changes at most one step's worth of partitions. `enforce` continues.
+/// Moves leaderships off a demoted broker and removes it from the ISRs that can spare it. Changes at
+/// most `LEADERS_MOVED_AT_ONCE` partitions, and `enforce` handles the rest later.
 fn relieve(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     let image = draft.image().clone();
     // Clients may not reconnect yet to a broker that has just returned, which is worse than a slow leader.
@@ -99,7 +102,8 @@ fn relieve(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     }
 }
 
-/// Whether an ISR needs a demoted broker that has not rejoined it yet, before `stopping` leaves it.
+/// Whether the `stopping` broker should wait, because one of its ISRs would become too small unless a
+/// demoted broker rejoins first.
 pub fn awaits_demoted_broker(
     image: &MetadataImage,
     stopping: BrokerId,

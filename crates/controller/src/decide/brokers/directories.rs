@@ -87,7 +87,7 @@ pub(in crate::decide) fn assign(
                 false => before.as_ref().clone(),
             };
             if is_in_missing_directory(context.image, before, id) {
-                // This is another copy than the one that led.
+                // The replica in the new directory is not the copy that last led the partition.
                 after.last_known_leader.take_if(|leader| *leader == id);
             }
             if let Some(recorded) = after.directories.get_mut(index) {
@@ -119,7 +119,8 @@ fn withdrawn(
     before: &PartitionImage,
     broker: BrokerReference,
 ) -> PartitionImage {
-    let (id, image) = (broker.broker, draft.image());
+    let id = broker.broker;
+    let image = draft.image();
     let election = Election { context, draft, acceptable: &|other| other != id && image.is_active(other) };
     let wanted = Target { isr: without(&before.isr, id), unsure: vec![id], ..Target::default() };
     let change = election.change_for(topic, partition, before, &wanted);

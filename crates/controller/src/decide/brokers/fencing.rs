@@ -48,7 +48,8 @@ pub(in crate::decide) fn controlled_shutdown(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
-    let (image, id) = (context.image, broker.broker);
+    let image = context.image;
+    let id = broker.broker;
     let stays = |other: BrokerId| other != id && image.is_active(other) && !(context.is_stopping)(other);
     let mut movable = partitions_where(image, |p| p.isr.contains(&id));
     let is_large = movable.len() > LEADERS_MOVED_AT_ONCE;
@@ -97,9 +98,9 @@ fn deactivate(
 /// Whether partitions wait for a broker that leaves.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::decide) enum Absence {
-    /// It stays eligible where it has all committed records.
+    /// The broker stays in the ELR of the partitions for which it has all committed records.
     Temporary,
-    /// It leaves the ELR, too.
+    /// The broker also leaves every ELR.
     Permanent,
 }
 
@@ -119,7 +120,7 @@ pub(in crate::decide) fn leave(context: &DecisionContext<'_>, draft: &mut Draft,
     }
 }
 
-/// Unfences a broker. It may lead again, at once where a partition has no leader.
+/// Unfences a broker, and immediately runs elections for its leaderless partitions.
 pub(in crate::decide) fn unfence(
     context: &DecisionContext<'_>,
     broker: BrokerReference,

@@ -8,7 +8,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::registration::RegisterBroker;
 use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
 
-/// The most directories that are remembered for a broker although it no longer has them.
+/// The maximum number of a broker's former directories whose generations are remembered.
 const MAX_ABSENT_DIRECTORIES: usize = 64;
 
 /// The highest generations that a broker's directories are known to have reached.
@@ -36,7 +36,7 @@ fn record_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId)
     let mut generations = remembered(image, context.reports, id);
     let absent = generations.iter().filter(|(directory, _)| !broker.directories.contains(directory));
     let mut absent: Vec<(u64, DirectoryId)> = absent.map(|(directory, generation)| (*generation, *directory)).collect();
-    // A directory with a low generation was rarely used, like an unmounted mount point.
+    // Evict the lowest generations first: such a directory was rarely used, like an unmounted mount point.
     absent.sort_unstable();
     for (_, directory) in absent.iter().rev().skip(MAX_ABSENT_DIRECTORIES) {
         generations.remove(directory);
@@ -52,7 +52,7 @@ pub(in crate::decide) fn record_all(context: &DecisionContext<'_>) -> Decision<(
     draft.finish(())
 }
 
-/// The directories of a registering broker that are older than they once were.
+/// The directories of a registering broker that were rolled back, for example by restoring a disk snapshot.
 pub fn stale_directories(
     image: &MetadataImage,
     reports: &dyn BrokerReports,
@@ -65,7 +65,7 @@ pub fn stale_directories(
         request.clean_shutdown_epoch != BrokerEpoch::NONE && request.clean_shutdown_epoch < previous_start.broker_epoch;
     let is_stale = |(directory, generation): &(&DirectoryId, &u64)| match remembered.get(directory) {
         Some(remembered) => *generation < remembered,
-        // Below level 4, only the clean-shutdown marker shows that a directory has missed a start.
+        // No generation is recorded below metadata level 4. Only an old clean-shutdown marker then reveals a rollback.
         None => stopped_earlier && previous_start.directories.contains(directory),
     };
     request.generations.iter().filter(is_stale).map(|(directory, _)| *directory).collect()

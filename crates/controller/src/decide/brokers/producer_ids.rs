@@ -12,14 +12,13 @@ use crate::decide::context::{
 
 const BLOCK: i32 = 1000;
 
-/// The range of the first id of a cluster, chosen at random. It is above the ids of Kafka's
-/// clusters: a log from another cluster remembers the last batches of its producers, and would take
-/// those of a new producer with the same id for repetitions. It is below 2⁵³ because some clients
-/// store ids as floating-point numbers.
+/// The range from which a cluster's first producer ID is drawn. The range is above the IDs of Kafka clusters, because a
+/// log from another cluster keeps its producer state and would treat a new producer's batches with the same ID as
+/// duplicates. The range is below 2⁵³ because some clients store IDs as floating-point numbers.
 const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
 
-/// The range of the number of ids that are skipped before a block, chosen at random. Metadata that
-/// is restored from a backup would otherwise hand out the ids again that logs remember from before.
+/// The range of the random gap before each block. Without the gap, metadata restored from a backup
+/// would reallocate IDs that are still in the logs' producer state.
 const SKIPPED_IDS: Range<i64> = 0..1 << 24;
 
 /// A block of producer ids for one broker.
@@ -60,10 +59,11 @@ pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> R
     if next_producer_id > 2 * FIRST_IDS.end {
         return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
     }
-    // The first block stays where chance puts it, if that is high enough.
+    // If no block is allocated yet, keep the random start, provided that all of `FIRST_IDS` is high enough.
     let floor = if draft.image().next_producer_id == 0 { FIRST_IDS.start } else { draft.image().next_producer_id };
     if next_producer_id > floor {
-        let (broker, broker_epoch) = (BrokerId::NONE, BrokerEpoch::NONE);
+        let broker = BrokerId::NONE;
+        let broker_epoch = BrokerEpoch::NONE;
         draft.push(MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id });
     }
     Ok(())

@@ -33,25 +33,25 @@ pub struct RegisterBroker {
     /// The name of the listener for other brokers.
     pub inter_broker_listener: Arc<str>,
     pub rack: Option<Arc<str>>,
-    /// Its online log directories.
+    /// The broker's online log directories.
     pub directories: Vec<DirectoryId>,
     /// The number of log directories that cannot be used. If it is not zero, a known directory that
     /// is not online has failed and is not lost.
     pub offline_directories: usize,
     pub features: Vec<FeatureRange>,
     pub boot_id: Arc<str>,
-    /// The broker epoch in its clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
+    /// The broker epoch in the clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
     pub clean_shutdown_epoch: BrokerEpoch,
-    /// `min.insync.replicas` of its file, if given. Only used while the cluster has no value.
+    /// `min.insync.replicas` from the broker's server.properties. Only used while the cluster has no value.
     pub min_insync_replicas: Option<i32>,
-    /// Replicas with damage below the recovery point, and replicas that existed and are gone.
+    /// Replicas with corruption below the recovery point, and replicas that existed and are gone.
     pub corrupt: Vec<TopicIdPartition>,
-    /// Replicas of which it found nothing. They may never have been created.
+    /// Assigned replicas for which the broker found no files. These replicas may never have been created.
     pub missing: Vec<TopicIdPartition>,
     pub log_durability: Durability,
-    /// Whether its file cordons all its log directories.
+    /// Whether the broker's server.properties cordons all its log directories.
     pub is_cordoned: bool,
-    /// The generations of its online log directories. Empty from earlier versions.
+    /// The generations of the online log directories. Brokers of earlier releases send none.
     pub generations: Generations,
 }
 
@@ -64,15 +64,15 @@ pub struct Registered {
 
 /// The state of a replica that a broker comes back with, according to its registration.
 enum ReplicaState {
-    /// It has every record that it ever acknowledged.
+    /// The replica has every record that it ever acknowledged.
     Kept,
-    /// It may lack the last records, or cannot be accessed.
+    /// The replica may lack the last records, or cannot be accessed.
     Unsure,
-    /// Its directory is missing, and may return.
+    /// The replica's directory is missing, and may return.
     Detached,
-    /// Its directory is an older copy. The replica is intact, but lacks whatever was written since.
+    /// The replica's directory is an older copy. The replica is intact, but lacks whatever was written since.
     Stale,
-    /// It lacks records.
+    /// The replica is known to lack records.
     Lost,
 }
 
@@ -96,7 +96,7 @@ pub(in crate::decide) fn register(
         && *registration(request, Some(present), present.broker_epoch, present.state) == **present
         && !reports_new_losses(request, present)
     {
-        // The same start repeats its request because it did not get the first answer.
+        // The same incarnation is retrying, because it did not receive the first response.
         let reply = Registered { broker_epoch: present.broker_epoch, cluster_id };
         return Ok(Decision::unchanged(reply));
     }
@@ -110,7 +110,7 @@ pub(in crate::decide) fn register(
     Ok(draft.finish(Registered { broker_epoch, cluster_id }))
 }
 
-/// Whether a running broker reports that it lacks replicas which the metadata assigns to it. It
+/// Whether a running broker reports that it lacks replicas which the metadata assigns to it. The broker
 /// then waits for a new registration, so it gets one even if no partition changes.
 fn reports_new_losses(request: &RegisterBroker, present: &BrokerRegistration) -> bool {
     let runs_under_it = request.clean_shutdown_epoch == present.broker_epoch;
@@ -140,8 +140,8 @@ fn registration(
     })
 }
 
-/// Directories of the broker that are not online now and may not be lost. The broker reports that
-/// some have failed, but not which.
+/// Directories that may have failed, and so must not be treated as removed. The broker reports how many
+/// directories have failed, but not which.
 fn missing_directories(request: &RegisterBroker, present: Option<&BrokerRegistration>) -> Vec<DirectoryId> {
     let Some(present) = present.filter(|_| request.offline_directories > 0) else { return Vec::new() };
     known_directories(present).filter(|directory| !request.directories.contains(directory)).copied().collect()
@@ -197,11 +197,10 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
         .map_err(|message| rejection(ErrorCode::UnsupportedVersion, message))
 }
 
-/// Whether the registered process may be alive beside the one that asks. Two processes cannot
-/// listen on the same address, so a request from the same address is the next start of the same
-/// node. One from another address has to wait until the session has expired. Otherwise a second
-/// process with the same `node.id` could replace a live one before a new controller has received
-/// any heartbeat.
+/// Whether the registered process may still be running alongside the process that is registering. Two
+/// processes cannot listen on the same address, so a request from the same address is a restart. A
+/// request from another address has to wait until the session expires. Otherwise a second process with
+/// the same `node.id` could replace a live broker before a new controller has received any heartbeat.
 fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, liveness: Liveness) -> bool {
     match liveness {
         Liveness::Lives => true,
@@ -210,8 +209,7 @@ fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, livene
     }
 }
 
-/// Uses `min.insync.replicas` of the first broker's file for the cluster if the controller that
-/// formed it had none.
+/// Adopts the first broker's `min.insync.replicas` as the cluster default, if none was set at cluster formation.
 fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
     const KEY: &str = node::MIN_INSYNC_REPLICAS.name();
     let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
@@ -269,7 +267,7 @@ fn withdraw_replicas(
         let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
-            // The last one stays, as the last known leader of a live partition does.
+            // The last holder stays, as the last known leader of a live partition does.
             ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
         };
@@ -280,8 +278,8 @@ fn withdraw_replicas(
     }
 }
 
-/// The durability of the topic's partitions on the broker after its registration, as far as this
-/// broker determines it.
+/// The registering broker's own limit on the topic's durability: its `log.durability`, or `Flushed` (no
+/// limit) if a dynamic setting takes precedence.
 fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
     let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
         || image.cluster_setting(node::LOG_DURABILITY).is_some();
@@ -334,8 +332,8 @@ fn replica_state(
 }
 
 /// Records the directory of the broker's replica if it is certain. A directory that may only have
-/// failed stays recorded, so that the replica is not created again in another one. So does a
-/// missing one while there is no leader to copy from: the replica can lead again if it returns.
+/// failed stays recorded, so that the replica is not created again in another one. A missing directory
+/// also stays recorded while there is no leader to copy from: the replica can lead again if it returns.
 fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker, state: &ReplicaState) {
     if request.offline_directories > 0 {
         return;

@@ -6,14 +6,14 @@ use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_types::BrokerId;
 
-/// All voters and the learners that answer, with the features that each has just reported. `None`
-/// for a voter that does not answer; an empty list for a release that reports none.
+/// The features just reported by each voter and each reachable learner. The value is `None` for a voter
+/// that does not respond, and empty for a release that reports no features.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 
 impl Controllers {
-    /// Why a controller prevents finalizing a level, if one does. A controller that does not answer
-    /// counts with its registration.
+    /// Why a controller prevents finalizing a level, if one does. For a controller that does not
+    /// respond, its stored registration is used.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
         // Kafka's features add no metadata record, so a controller with unknown features can replay
         // the log at any of their levels.
@@ -28,7 +28,8 @@ impl Controllers {
         })
     }
 
-    /// The records for reports that the image lacks. None before their level is finalized.
+    /// The `RegisterController` records for reported features that differ from the image. Empty until
+    /// the metadata version that supports these records is finalized.
     pub fn registrations(&self, image: &MetadataImage) -> Vec<MetadataRecord> {
         let records = self.0.iter().filter_map(|(id, reported)| {
             let features = reported.as_ref().filter(|reported| image.controllers.get(id) != Some(reported))?;

@@ -9,12 +9,12 @@ use super::settings::ClusterSettings;
 /// Everything that a decision may depend on.
 #[derive(Clone, Copy)]
 pub struct DecisionContext<'a> {
-    /// The cluster's settings in the controller's file.
+    /// The cluster-wide settings from the controller's server.properties.
     pub settings: &'a ClusterSettings,
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub controllers: &'a Controllers,
-    /// The time of day, by which delegation tokens and deleted topics expire.
+    /// The wall-clock time, by which delegation tokens and deleted topics expire.
     pub wall_time: WallTime,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
@@ -23,19 +23,18 @@ pub struct DecisionContext<'a> {
     /// Whether a broker has asked for a controlled shutdown.
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
     pub reports: &'a dyn BrokerReports,
-    /// The tokens that a forwarded request's client has for partitions. `None` if it has no quota.
+    /// The client's balance of `controller_mutation_rate`, for a forwarded request. `None` if no quota applies.
     pub mutations: Option<Balance>,
 }
 
 /// What the controller knows about the process of a registered broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Liveness {
-    /// Its session stream is open and has delivered a heartbeat, so no other process can be this
-    /// broker.
+    /// The broker's session stream is open and has delivered a heartbeat, so no other process can be this broker.
     Lives,
-    /// It has no stream, but its session has not expired. It may have restarted, or may not have
-    /// found this controller yet.
+    /// The broker has no stream, but its session has not expired. It may have restarted, or may not
+    /// have found this controller yet.
     Unheard,
-    /// Its session has expired, or it has none.
+    /// The broker's session has expired, or it has none.
     Gone,
 }

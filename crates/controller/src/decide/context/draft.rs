@@ -21,12 +21,12 @@ impl<R> Decision<R> {
     }
 }
 
-/// The size of records at which an outcome starts another entry. With records that may already be
-/// in it, an entry stays within 256 KiB.
+/// The size at which a draft starts a new entry. Together with the records of earlier decisions in the
+/// same entry, an entry stays within 256 KiB.
 const DRAFT_BYTES: usize = 160 * 1024;
 
-/// The same within the changes of one topic, which belong together. A message between controllers
-/// has at most 8 MiB.
+/// Replaces `DRAFT_BYTES` within one topic's changes, which should be atomic. A message between
+/// controllers has at most 8 MiB.
 const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
 /// Records that are being decided, and the image that includes them.
@@ -89,13 +89,13 @@ impl Draft {
 
     pub fn push(&mut self, record: MetadataRecord) {
         self.count_leadership(&record);
-        // An invalid record stays in the outcome, so that `Outcome::check` refuses all of it.
+        // An invalid record stays in the outcome, so that `Outcome::check` rejects the whole outcome.
         let _ = self.image.try_replay_record(&record);
         self.open_bytes += record.size_bound();
         self.open.push(record);
     }
 
-    /// Call this where the image is valid. If the entry is full, later records go into another one.
+    /// Starts a new entry if the current entry is full. Call this only where the image is consistent.
     pub fn may_split(&mut self) {
         if self.open_bytes >= self.split_bytes {
             self.image.close_entry();

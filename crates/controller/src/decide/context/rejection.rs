@@ -1,7 +1,7 @@
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode};
 
-/// An error. Nothing was changed.
+/// Why a request was rejected. The metadata is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{code}: {message}")]
 pub struct RequestError {
@@ -14,7 +14,7 @@ pub(in crate::decide) fn rejection(code: ErrorCode, message: impl Into<String>) 
     RequestError { code, message: message.into() }
 }
 
-/// One registration of a broker. Messages of an older one are refused.
+/// Identifies one registration of a broker. Messages with an older broker epoch are rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BrokerReference {
     pub broker: BrokerId,

@@ -4,7 +4,7 @@ use raftsman_metadata::{ScramUsers, StaticSettings};
 use raftsman_quota::Window;
 use raftsman_sasl::TokenKey;
 
-/// The cluster's settings in the controller's own file. They apply if there is no dynamic setting.
+/// The cluster-wide settings from the controller's server.properties. Dynamic settings take precedence.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterSettings {
     pub num_partitions: i32,
@@ -20,16 +20,16 @@ pub struct ClusterSettings {
     /// reconnect earlier to a broker that it found dead, and would have to wait for its new leader.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
-    /// Whether this node's file system is case-insensitive. Those of the brokers are assumed to be alike.
+    /// Whether this node's file system is case-insensitive. The brokers' file systems are assumed to be alike.
     pub is_case_insensitive: bool,
-    /// How long a deleted topic can be brought back.
+    /// How long a deleted topic can be undeleted.
     pub deleted_topic_retention_ms: i64,
     /// `controller.quota.window.*`.
     pub quota_window: Window,
     /// The users that a new cluster starts with. They are ignored once it is formed.
     pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
-    /// All settings of the file by Kafka's keys. Topic settings are checked together with them.
+    /// All of server.properties, by Kafka's keys. Topic settings are validated against these defaults.
     pub file: StaticSettings,
 }
 
@@ -56,7 +56,7 @@ impl Default for ClusterSettings {
 /// The settings `delegation.token.*`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TokenSettings {
-    /// Without it, delegation tokens are disabled.
+    /// The secret key that signs tokens. `None` disables delegation tokens.
     pub key: Option<TokenKey>,
     pub max_lifetime_ms: i64,
     /// How long a token is valid after it was issued or renewed.

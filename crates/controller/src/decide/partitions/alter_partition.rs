@@ -11,8 +11,8 @@ use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::completed;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
-/// The most records with which one request raises leader epochs. Each raises an epoch by one, which
-/// is all that nodes of every release can replay. A replica asks again for the rest.
+/// The maximum number of leader epoch bumps in one request. Each record raises an epoch by only one,
+/// because older releases cannot replay more. A replica that needs more bumps sends another request.
 const MAX_EPOCH_RECORDS: usize = 10_000;
 
 /// A leader's request to change the ISR of its partitions.
@@ -28,16 +28,16 @@ pub struct PartitionIsr {
     pub at: TopicIdPartition,
     /// The leader epoch that the sender knows.
     pub leader_epoch: LeaderEpoch,
-    /// The partition epoch that the sender knows. The request is refused on any other.
+    /// The partition epoch that the sender knows. The request is rejected unless this is the current epoch.
     pub partition_epoch: PartitionEpoch,
     /// The new ISR. Each member has the broker epoch that the leader knows (KIP-903).
     pub new_isr: Vec<BrokerReference>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
-    /// Followers may ask that, too.
+    /// The last epoch in the sender's log. Set to request a higher leader epoch instead of an ISR
+    /// change, which followers may do too.
     pub log_epoch: Option<LeaderEpoch>,
-    /// A replica that is intact, if the sender's is corrupt and asks for that instead of another ISR.
+    /// Set by a sender whose replica is corrupt, instead of an ISR change: the intact replica that should lead.
     pub intact_replica: Option<BrokerId>,
 }
 
@@ -98,14 +98,15 @@ fn alter_one(
     let topic = image.topic(wanted.at.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
     let before = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if epochs_missing(wanted) > 0 && wanted.leader_epoch == before.leader_epoch && before.has_replica(sender.broker) {
-        let (topic_id, partition) = (topic.id, wanted.at.partition);
+        let topic_id = topic.id;
+        let partition = wanted.at.partition;
         return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
     }
     if let Some(intact) = wanted.intact_replica {
         if wanted.leader_epoch != before.leader_epoch {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
-        return rely_on_intact(context, draft, (topic, wanted.at.partition, before), (sender.broker, intact)).map(Some);
+        return rely_on_intact(context, draft, topic, wanted.at.partition, before, sender.broker, intact).map(Some);
     }
     check_epochs(sender.broker, before, wanted)?;
     check_members(image, sender, before, wanted)?;
@@ -123,7 +124,7 @@ fn alter_one(
     if wanted.recovered {
         after.recovery_state = RecoveryState::Recovered;
     }
-    let after = completed(context, draft, (topic, wanted.at.partition), after);
+    let after = completed(context, draft, topic, wanted.at.partition, after);
     Ok(change_between(topic, wanted.at.partition, before, &after))
 }
 
@@ -167,8 +168,7 @@ fn check_members(
         if member.broker == sender.broker {
             return member.broker_epoch == sender.broker_epoch || member.broker_epoch == BrokerEpoch::NONE;
         }
-        // A leader may hear that a follower has left the ISR before it hears that its disk has
-        // failed.
+        // A leader may hear that a follower has left the ISR before it hears that the follower's disk has failed.
         image.broker(member.broker).is_some_and(|b| {
             b.broker_epoch == member.broker_epoch
                 && b.state == BrokerState::Unfenced

@@ -8,14 +8,14 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicId};
 use super::reassignment::new_directory;
 use crate::decide::context::{Draft, RequestError, rejection};
 
-/// The most partitions that one request may create. This is Kafka's limit.
+/// The maximum number of partitions that one request may create. This is Kafka's limit.
 pub(in crate::decide) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
-/// The most replicas that one request may add to a topic. They have to fit into one entry of the
-/// metadata log.
+/// The maximum number of replicas that one request may add to a topic. They have to fit into one entry
+/// of the metadata log.
 const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 
-/// The most replicas of a partition. Kafka stores the number in 16 bits.
+/// The maximum number of replicas of a partition. Kafka stores the number in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
 /// Checks the size of what a request adds to a topic. `space` is the number of partitions that the

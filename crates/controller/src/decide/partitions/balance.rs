@@ -21,7 +21,7 @@ use super::election::change_between;
 use super::reassignment::{cancelled, completed, remaining, started};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// Partitions that the balancer moves at the same time.
+/// The maximum number of partitions that the balancer moves concurrently.
 pub const MOVES_AT_ONCE: usize = 10;
 
 /// A partition that the balancer wants on other brokers.
@@ -107,9 +107,9 @@ pub fn moves_under_way(image: &MetadataImage) -> usize {
     image.balancer().moves.iter().filter(|at| moving_state(image, at).is_some()).count()
 }
 
-/// Settings of this controller's file that the cluster lacks, if the balancer is on. They have to
-/// become the cluster's. Otherwise brokers would not know the rate, and the next active controller
-/// might have others.
+/// The balancer settings in this controller's server.properties that are not yet dynamic cluster
+/// settings, if the balancer is enabled. Unless these become dynamic, brokers do not know the throttle
+/// rate, and the next active controller might use different values.
 pub fn settings_to_adopt<'a>(
     image: &'a MetadataImage,
     file: &'a StaticSettings,
@@ -153,19 +153,20 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     draft.finish(())
 }
 
-/// Starts a move, if the partition is still as it was planned with. Returns the partition unless
-/// the move has ended at once, as it does if only the order changes.
+/// Starts a move if the partition is unchanged since planning. Returns the partition unless the move
+/// has completed immediately, as it does if only the replica order changes.
 fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMove) -> Option<TopicPartition> {
     let image = draft.image();
     let topic = image.topic(proposal.at.topic_id)?.clone();
-    let (index, before) = (proposal.at.partition, topic.partition(proposal.at.partition)?);
+    let index = proposal.at.partition;
+    let before = topic.partition(proposal.at.partition)?;
     let takes = |id: BrokerId| image.is_active(id) && image.broker(id).is_some_and(|broker| !image.is_cordoned(broker));
     let can_hold = |id: &BrokerId| before.has_replica(*id) || takes(*id);
     if before.replicas != proposal.before || before.is_moving() || !proposal.after.iter().all(can_hold) {
         return None;
     }
     let after = started(image, &topic, before, &proposal.after);
-    let after = completed(context, draft, (&topic, index), after);
+    let after = completed(context, draft, &topic, index, after);
     let at = TopicPartition { topic: topic.name.clone(), partition: index };
     if after.is_moving() {
         limit(draft, &at, &before.replicas, &after.adding_replicas);
@@ -180,7 +181,7 @@ fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMo
 fn cancel(context: &DecisionContext<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
     let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
     let Some(before) = topic.partition(at.partition) else { return true };
-    let Some(after) = cancelled(context, draft, (&topic, at.partition), before, false) else { return false };
+    let Some(after) = cancelled(context, draft, &topic, at.partition, before, false) else { return false };
     if let Some(change) = change_between(&topic, at.partition, before, &after) {
         draft.push(MetadataRecord::ChangePartition(change));
     }

@@ -1,4 +1,4 @@
-//! A corrupt replica names an intact one, which leads from then on.
+//! Handles a broker's report that its replica is corrupt. The report names an intact replica to lead.
 
 use raftsman_metadata::{PartitionChange, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, ErrorCode};
@@ -6,14 +6,17 @@ use raftsman_types::{BrokerId, ErrorCode};
 use super::election::{Election, Target, without};
 use crate::decide::context::{DecisionContext, Draft};
 
-/// A corrupt leader hands over and stays in sync, because it repairs its log in place. A follower
-/// asks only if it has to be copied again, so it leaves the ISR and the ELR. Both get a new leader
-/// epoch, which keeps the leader from adding that follower because of its earlier acks.
+/// Makes the intact replica lead. A corrupt leader stays in the ISR, because it repairs its log in place. A corrupt
+/// follower reports only if it has to replicate the log again, so it leaves the ISR and the ELR. The leader epoch rises
+/// in both cases, so that the leader cannot add that follower back based on its earlier acks.
 pub(super) fn rely_on_intact(
     context: &DecisionContext<'_>,
     draft: &Draft,
-    (topic, partition, before): (&TopicImage, i32, &PartitionImage),
-    (corrupt, intact): (BrokerId, BrokerId),
+    topic: &TopicImage,
+    partition: i32,
+    before: &PartitionImage,
+    corrupt: BrokerId,
+    intact: BrokerId,
 ) -> Result<PartitionChange, ErrorCode> {
     let leads = before.leader == Some(corrupt);
     if corrupt == intact || !before.has_replica(corrupt) || !(leads || before.leader == Some(intact)) {

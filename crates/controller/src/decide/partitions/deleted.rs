@@ -20,25 +20,27 @@ use crate::decide::context::{
 /// Beyond these numbers the oldest deleted topics expire early.
 const MAX_KEPT_TOPICS: usize = 1_000;
 const MAX_KEPT_PARTITIONS: usize = 50_000;
-/// Beyond this number, which takes a bucket that has long been failing, objects stay in the bucket.
+/// Further prefixes are not tracked, so their objects are never deleted. The limit is reached only if
+/// object storage fails for a long time.
 const MAX_ABANDONED_PREFIXES: usize = 100_000;
 
-/// A broker's report of what is gone of deleted topics.
+/// A broker's report of the replica files and remote objects of deleted topics that no longer exist.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
-    /// Replicas of deleted or undeleted topics whose files the sender does not have. Each counts only
-    /// while its partition has this epoch, because the sender may copy the records again.
+    /// Replicas of deleted or undeleted topics whose files the sender does not have. An entry applies
+    /// only while its partition has this epoch, because the sender may copy the records again.
     pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
-    /// Topics whose abandoned folders are empty.
+    /// Topics whose abandoned prefixes in object storage are now empty.
     pub emptied: Vec<TopicId>,
 }
 
-/// Deletes a topic, and keeps it if it can be brought back. Call [`expire`] after the last one.
+/// Deletes a topic, and retains it for undeletion if possible. Call [`expire`] after a request's last deletion.
 pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft, topic: &TopicImage) {
-    let (topic_id, deleted_at) = (topic.id, context.wall_time);
+    let topic_id = topic.id;
+    let deleted_at = context.wall_time;
     let retention_ms = context.settings.deleted_topic_retention_ms;
-    // It has to come back in one entry, like a new topic.
+    // Undeleting a topic has to fit into one log entry, like creating one.
     let replication_factor = topic.partitions.values().map(|state| state.replicas.len()).max().unwrap_or(0);
     let fits = check_limits(topic.partitions.len(), replication_factor, MAX_PARTITIONS_PER_REQUEST).is_ok();
     if retention_ms > 0 && fits && features::has_remote_logs(draft.image()) {
@@ -51,13 +53,14 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
     draft.push(MetadataRecord::DeleteTopic { topic_id });
 }
 
-/// Keeps a topic that a link has made writable in the link's account, so that it is not copied again.
+/// Records the deletion of a topic that a link has made writable, so that the link does not copy the topic again.
 fn record_deleted_mirror(draft: &mut Draft, topic: &TopicImage) {
     let image = draft.image();
     let Some(mirror) = image.mirrors.get(&topic.id).filter(|it| it.state.is_writable()) else { return };
     if features::has_link_accounts(image) && image.links.get(&mirror.link).is_some_and(|link| link.id == mirror.link_id)
     {
-        let (link_id, mirror) = (mirror.link_id, Some(Arc::new(DeletedMirror::of(mirror))));
+        let link_id = mirror.link_id;
+        let mirror = Some(Arc::new(DeletedMirror::of(mirror)));
         draft.push(MetadataRecord::SetDeletedMirror { link_id, topic: topic.name.clone(), mirror });
     }
 }
@@ -68,15 +71,17 @@ fn abandon_prefix(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
     }
 }
 
-/// Forgets the oldest deleted topics while there are too many, and those whose time is over at `now`.
+/// Forgets the oldest deleted topics while there are too many, and those that have expired at `now`.
 pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
     newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
-    let (mut topics, mut partitions) = (0, 0);
+    let mut topics = 0;
+    let mut partitions = 0;
     for deleted in newest_first {
         let is_over = now.is_some_and(|now| deleted.expires_at <= now);
         if !is_over {
-            (topics, partitions) = (topics + 1, partitions + deleted.topic.partitions.len());
+            topics += 1;
+            partitions += deleted.topic.partitions.len();
         }
         if is_over || topics > MAX_KEPT_TOPICS || partitions > MAX_KEPT_PARTITIONS {
             draft.push(MetadataRecord::ForgetTopic { topic_id: deleted.topic.id });
@@ -111,7 +116,8 @@ pub(in crate::decide) fn check_holders(
 ) -> Result<(), RequestError> {
     let name = &deleted.topic.name;
     if let Some(first) = deleted.lost_partitions().next() {
-        let (lost, all) = (deleted.lost_partitions().count(), deleted.topic.partitions.len());
+        let lost = deleted.lost_partitions().count();
+        let all = deleted.topic.partitions.len();
         let message = format!(
             "Topic '{name}' cannot be undeleted: no broker has all records of {name}-{first} any more (partitions \
              lost: {lost} of {all}). Brokers remove the files of deleted topics when disk space runs low. If there \
@@ -130,7 +136,7 @@ pub(in crate::decide) fn check_holders(
     Err(rejection(ErrorCode::BrokerNotAvailable, message))
 }
 
-/// Brings back a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
+/// Undeletes a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
 /// old leader leads if it can: it may have records that were acknowledged with `acks=1`.
 pub(in crate::decide) fn bring_back(
     context: &DecisionContext<'_>,
@@ -208,7 +214,7 @@ fn after_loss(
     let Some(topic) = image.topic(at.topic_id) else {
         return state.holders().contains(&broker).then_some(MetadataRecord::DropHolder { at, broker });
     };
-    // The topic came back before the loss was known.
+    // The topic was undeleted before the loss was known.
     let election = Election { context, draft, acceptable: &|other| other != broker && image.is_active(other) };
     let wanted = Target { isr: without(&state.isr, broker), lost: vec![broker], ..Target::default() };
     election.change_for(topic, at.partition, state, &wanted).map(MetadataRecord::ChangePartition)

@@ -17,7 +17,7 @@ pub(in crate::decide) struct Target {
     pub isr: Vec<BrokerId>,
     /// Replicas that may lack acknowledged records. They leave the ELR.
     pub unsure: Vec<BrokerId>,
-    /// Replicas that are known to lack records. They do not count as last known leader either.
+    /// Replicas that are known to lack records. These leave the ELR and cannot be the last known leader.
     pub lost: Vec<BrokerId>,
     /// The broker whose registration causes this election.
     pub registering: Option<BrokerId>,
@@ -51,7 +51,7 @@ impl Election<'_> {
         let mut after = before.clone();
         after.isr.clone_from(&wanted.isr);
         after.elr = self.eligible(topic, before, &after.isr, wanted);
-        let is_unclean = self.elect((topic, partition), before, &mut after, wanted);
+        let is_unclean = self.elect(topic, partition, before, &mut after, wanted);
         if before.leader.is_none() && after.leader.is_some() {
             self.forget_missing_directories(&mut after);
         }
@@ -71,8 +71,8 @@ impl Election<'_> {
         if level == 0 { 1 } else { image.min_insync_replicas(topic, partition) }
     }
 
-    /// While the ISR is smaller than the minimum, nothing is committed. A replica that leaves it
-    /// then still has all committed records.
+    /// Computes the new ELR. Nothing is committed while the ISR is below the minimum, so a replica that
+    /// leaves such an ISR still has all committed records.
     fn eligible(
         &self,
         topic: &TopicImage,
@@ -92,7 +92,8 @@ impl Election<'_> {
     /// has elected a leader that may lack committed records.
     fn elect(
         &self,
-        partition: (&TopicImage, i32),
+        topic: &TopicImage,
+        partition: i32,
         before: &PartitionImage,
         after: &mut PartitionImage,
         wanted: &Target,
@@ -104,7 +105,7 @@ impl Election<'_> {
         }
         // No member of the ISR can lead. All members have every committed record, so they become
         // eligible.
-        let outage = Outage::new(self, partition, before, wanted);
+        let outage = Outage::new(self, topic, partition, before, wanted);
         let is_eligible = |id: &BrokerId| after.isr.contains(id) || after.elr.contains(id);
         after.elr =
             before.replicas.iter().copied().filter(|id| is_eligible(id) && !outage.is_proven_incomplete(*id)).collect();
@@ -116,7 +117,7 @@ impl Election<'_> {
         if elected.is_unclean {
             after.elr.clear();
         }
-        self.elect_alone(partition.0, after, elected.leader);
+        self.elect_alone(topic, after, elected.leader);
         elected.is_unclean
     }
 
@@ -127,7 +128,7 @@ impl Election<'_> {
         preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
     }
 
-    /// The best candidate to take over. The candidates come in the order of the assignment. One
+    /// The best candidate to take over. The candidates come in the order of the assignment. A broker
     /// that is stopping is the last choice.
     pub(super) fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
@@ -155,7 +156,7 @@ impl Election<'_> {
         }
     }
 
-    /// Elects a leader from outside the ISR. It becomes the only member.
+    /// Elects a leader from outside the ISR. The leader becomes the only ISR member.
     fn elect_alone(&self, topic: &TopicImage, after: &mut PartitionImage, leader: BrokerId) {
         after.leader = Some(leader);
         after.last_known_leader = None;

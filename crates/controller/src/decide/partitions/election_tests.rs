@@ -18,7 +18,7 @@ fn ids(list: &[i32]) -> Vec<BrokerId> {
     list.iter().copied().map(BrokerId).collect()
 }
 
-/// Replicas 1, 2, 3 as they are: ISR, ELR, leader, last known leader (0 for nobody).
+/// The state of a partition with replicas 1, 2 and 3: ISR, ELR, leader, last known leader (0 for none).
 type State<'a> = (&'a [i32], &'a [i32], i32, i32);
 
 fn partition((isr, elr, leader, last_known): State<'_>) -> PartitionImage {

@@ -15,9 +15,10 @@ use crate::decide::context::{Liveness, ReportedLog};
 const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a running broker may take to report its log, or to be unfenced.
 const RUNNING_BROKER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a doubtful candidate of an automatic unclean election waits for a broker that has failed.
+/// How long an automatic unclean election waits for a failed broker, if the candidate may be stale or nearly empty.
 const FAILED_BROKER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long it waits for a broker that is probably under maintenance: Kafka's `unclean.recovery.timeout.ms`.
+/// Replaces `FAILED_BROKER_TIMEOUT` for a broker that is probably under maintenance. The value is
+/// Kafka's `unclean.recovery.timeout.ms`.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The times after a partition's last log report at which its election has to be repeated, in ascending order.
@@ -43,11 +44,13 @@ pub(super) struct Outage<'a> {
 impl<'a> Outage<'a> {
     pub fn new(
         election: &'a Election<'a>,
-        (topic, partition): (&'a TopicImage, i32),
+        topic: &'a TopicImage,
+        partition: i32,
         before: &'a PartitionImage,
         wanted: &'a Target,
     ) -> Outage<'a> {
-        let (at, reports) = (TopicIdPartition { topic_id: topic.id, partition }, election.context.reports);
+        let at = TopicIdPartition { topic_id: topic.id, partition };
+        let reports = election.context.reports;
         // A registering broker's last report is from its previous start.
         let log = |id| if wanted.registering == Some(id) { ReportedLog::Pending } else { reports.log(at, id) };
         let logs = before.replicas.iter().map(|id| (*id, log(*id))).collect();
@@ -66,7 +69,8 @@ impl<'a> Outage<'a> {
         witnesses.map(|(witness, _)| witness)
     }
 
-    /// The first stage with a candidate decides. `None` if there is none, or if that stage has to wait.
+    /// Tries the ELR, the last known leader, recovery from a rollback, and an unclean election. The first stage with a
+    /// candidate decides. `None` if there is no candidate, or if that stage has to wait.
     pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
         let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
         if !eligible.is_empty() {
@@ -82,13 +86,18 @@ impl<'a> Outage<'a> {
     /// The last leader, if no replica is eligible. If it is known to lack committed records, it is a
     /// candidate only while a replica that has them can take its place.
     fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
-        let id = leaderless.last_known_leader.filter(|id| leaderless.elr.is_empty() && self.can_serve(*id))?;
-        let mut witnesses = self.witnesses_against(id).peekable();
-        (witnesses.peek().is_none() || witnesses.any(|witness| self.can_serve(witness))).then_some(id)
+        let id = leaderless.last_known_leader?;
+        if !leaderless.elr.is_empty() || !self.can_serve(id) {
+            return None;
+        }
+        if !self.is_proven_incomplete(id) {
+            return Some(id);
+        }
+        self.witnesses_against(id).any(|witness| self.can_serve(witness)).then_some(id)
     }
 
-    /// The most complete of the candidates that the metadata relies on. Another replica takes its place
-    /// only if it provably has more, because a higher epoch alone can belong to a divergent log.
+    /// The most complete of the `trusted` candidates (the ELR or the last known leader). Another replica takes its
+    /// place only if it provably has more, because a higher epoch alone can belong to a divergent log.
     fn best_of_trusted(&self, trusted: &[BrokerId]) -> Option<BrokerId> {
         let best = self.most_complete(trusted)?;
         let Some(log) = self.log(best) else { return (!self.waits(trusted, &[])).then_some(best) };
@@ -101,14 +110,19 @@ impl<'a> Outage<'a> {
         self.most_complete(&serving).or(Some(best))
     }
 
-    /// If stale directories have cost the partition all its candidates, the most complete replica leads
-    /// once all replicas are available: no broker has more.
+    /// If rolled-back log directories have left the partition without an ELR and a last known leader, picks the most
+    /// complete replica. Waits until all replicas are available, so that no broker can have more records.
     fn best_after_rollback(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let replicas = &leaderless.replicas;
-        let has_no_candidate = leaderless.elr.is_empty() && leaderless.last_known_leader.is_none();
+        let best = self.most_complete(replicas)?;
+        if !leaderless.elr.is_empty() || leaderless.last_known_leader.is_some() {
+            return None;
+        }
+        if leaderless.recovery_state != RecoveryState::Recovering {
+            return None;
+        }
         let is_available = |id: &BrokerId| self.can_serve(*id) && (replicas.len() == 1 || self.log(*id).is_some());
-        let is_due = has_no_candidate && leaderless.recovery_state == RecoveryState::Recovering;
-        self.most_complete(replicas).filter(|_| is_due && replicas.iter().all(is_available))
+        replicas.iter().all(is_available).then_some(best)
     }
 
     fn unclean_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
@@ -120,19 +134,10 @@ impl<'a> Outage<'a> {
             return None;
         }
         let candidates: Vec<BrokerId> = leaderless.replicas.iter().copied().filter(|id| self.can_serve(*id)).collect();
-        // A replica that a reassignment adds may be nearly empty, and its election can complete the
-        // reassignment, which deletes the original replicas.
-        let is_added = |id: &BrokerId| leaderless.adding_replicas.contains(id);
-        let in_order = candidates.iter().copied().filter(|id| !is_added(id));
-        let in_order = in_order.chain(candidates.iter().copied().filter(is_added));
-        let Some(best) = in_order.min_by_key(|id| std::cmp::Reverse(self.position(*id, &candidates))) else {
+        let Some(best) = self.best_unclean_candidate(leaderless, &candidates) else {
             return self.empty_candidate();
         };
-        // The only candidate of a partition that is recovering from a rollback may be the stale replica.
-        let may_be_stale = candidates.len() == 1 && leaderless.recovery_state == RecoveryState::Recovering;
-        let is_doubtful = !self.wanted.unclean && (may_be_stale || candidates.iter().all(is_added));
-        let mut absent = leaderless.replicas.iter().filter(|id| !candidates.contains(id) && !is_added(id));
-        if is_doubtful && absent.any(|id| self.may_return(*id, awaited.contains(id), best)) {
+        if self.awaits_absent_replica(leaderless, &candidates, &awaited, best) {
             return None;
         }
         let is_better = |log: &LogSummary| self.log(best).is_some_and(|best| log.position() > best.position());
@@ -140,26 +145,74 @@ impl<'a> Outage<'a> {
         (!self.waits(&candidates, &better)).then_some(best)
     }
 
+    /// The candidate with the most complete log. Original replicas win ties: a replica that a reassignment adds
+    /// may be nearly empty, and its election can complete the reassignment, which deletes the original replicas.
+    fn best_unclean_candidate(&self, leaderless: &PartitionImage, candidates: &[BrokerId]) -> Option<BrokerId> {
+        candidates.iter().copied().min_by_key(|id| {
+            let is_added = leaderless.adding_replicas.contains(id);
+            (std::cmp::Reverse(self.position(*id, candidates)), is_added)
+        })
+    }
+
+    /// Whether an automatic unclean election waits for an original replica that is absent, because the
+    /// candidates may be stale or nearly empty. `awaited` has the ELR and the last known leader.
+    fn awaits_absent_replica(
+        &self,
+        leaderless: &PartitionImage,
+        candidates: &[BrokerId],
+        awaited: &[BrokerId],
+        best: BrokerId,
+    ) -> bool {
+        if self.wanted.unclean {
+            return false;
+        }
+        // The only candidate of a partition that is recovering from a rollback may be the stale replica.
+        let may_be_stale = candidates.len() == 1 && leaderless.recovery_state == RecoveryState::Recovering;
+        let is_added = |id: &BrokerId| leaderless.adding_replicas.contains(id);
+        if !may_be_stale && !candidates.iter().all(is_added) {
+            return false;
+        }
+        let mut absent = leaderless.replicas.iter().filter(|id| !candidates.contains(id) && !is_added(id));
+        absent.any(|id| self.may_return(*id, awaited.contains(id), best))
+    }
+
     /// Whether the election waits for more logs, or for a broker with a `better` log to be unfenced.
     /// An election that an operator forces waits only for the logs of its candidates.
     fn waits(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
-        let is_pending = |id: &BrokerId| self.logs.contains(&(*id, ReportedLog::Pending));
         if self.wanted.is_immediate || self.has_unsupported(candidates) {
             return false;
         }
         let is_overdue = self.since_last_log >= RUNNING_BROKER_TIMEOUT;
         if self.wanted.unclean {
-            return candidates.len() > 1 && candidates.iter().any(is_pending) && !is_overdue;
+            return candidates.len() > 1 && candidates.iter().any(|id| self.is_pending(*id)) && !is_overdue;
         }
-        let replicas = || self.before.replicas.iter();
-        let reporting =
-            || replicas().filter(|id| self.is_running(**id) && (is_pending(id) || self.log(**id).is_some()));
-        let awaits_report = reporting().any(is_pending) && (reporting().count() > 1 || self.known_logs().count() > 0);
-        let awaits_unfencing = better.iter().any(|id| self.is_running(*id) && !self.is_acceptable(*id));
-        let is_alone = matches!(candidates, [only] if (self.election.context.is_just_back)(*only));
-        let awaits_second = is_alone && replicas().any(|id| is_pending(id) && !candidates.contains(id));
-        ((awaits_report || awaits_unfencing) && !is_overdue)
-            || (awaits_second && self.since_last_log < SECOND_CANDIDATE_TIMEOUT)
+        if !is_overdue && (self.awaits_log_report() || self.awaits_unfencing(better)) {
+            return true;
+        }
+        self.since_last_log < SECOND_CANDIDATE_TIMEOUT && self.awaits_second_candidate(candidates)
+    }
+
+    /// Whether a running broker has yet to report its log, and there will be another log to compare it with.
+    fn awaits_log_report(&self) -> bool {
+        let pending = self.before.replicas.iter().filter(|id| self.is_running(**id) && self.is_pending(**id)).count();
+        pending > 0 && pending + self.known_logs().count() > 1
+    }
+
+    fn awaits_unfencing(&self, brokers: &[BrokerId]) -> bool {
+        brokers.iter().any(|id| self.is_running(*id) && !self.is_acceptable(*id))
+    }
+
+    /// Whether the only candidate has just returned, and another replica has yet to report its log.
+    fn awaits_second_candidate(&self, candidates: &[BrokerId]) -> bool {
+        let [only] = candidates else { return false };
+        if !(self.election.context.is_just_back)(*only) {
+            return false;
+        }
+        self.before.replicas.iter().any(|id| id != only && self.is_pending(*id))
+    }
+
+    fn is_pending(&self, id: BrokerId) -> bool {
+        self.logs.contains(&(id, ReportedLog::Pending))
     }
 
     fn most_complete(&self, candidates: &[BrokerId]) -> Option<BrokerId> {
@@ -213,8 +266,8 @@ impl<'a> Outage<'a> {
         origin.is_source_of(broker) || is_starting
     }
 
-    /// Whether a doubtful `candidate` should wait for an absent replica. Only a complete replica on a
-    /// running broker is awaited without a limit, for example while its disk is repaired.
+    /// Whether a `candidate` that may be stale or nearly empty should wait for an absent replica. Only a complete
+    /// replica on a running broker is awaited without a limit, for example while its disk is repaired.
     fn may_return(&self, absent: BrokerId, is_complete: bool, candidate: BrokerId) -> bool {
         let is_running = self.is_running(absent);
         let is_missing = is_in_missing_directory(self.image, self.before, absent);
@@ -230,10 +283,14 @@ impl<'a> Outage<'a> {
     /// A replica that would start empty. Unless an operator forces the election, it is elected only if no
     /// other broker, running or not, may have records.
     fn empty_candidate(&self) -> Option<BrokerId> {
-        let (image, replicas) = (self.image, &self.before.replicas);
+        let image = self.image;
+        let replicas = &self.before.replicas;
         let is_missing = |id: &BrokerId| is_in_missing_directory(image, self.before, *id);
         let is_last_resort =
             self.wanted.unclean || replicas.iter().all(|id| is_missing(id) || image.broker(*id).is_none());
-        replicas.iter().copied().find(|id| is_last_resort && is_missing(id) && self.is_acceptable(*id))
+        if !is_last_resort {
+            return None;
+        }
+        replicas.iter().copied().find(|id| is_missing(id) && self.is_acceptable(*id))
     }
 }

@@ -84,7 +84,7 @@ impl Placement {
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
-                // A broker with fewer leaders gets another replica soon, as a leader.
+                // Prefer brokers with more leaders, because the others will soon get another replica as leaders.
                 (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };

@@ -1,8 +1,7 @@
 //! Partitions that move to other brokers (KIP-455).
 //!
-//! A move first adds the new replicas. When they are in sync, the same change that says so removes
-//! the old ones. Until then the partition has all of them, so it never has fewer replicas in sync
-//! than before, and the move can be cancelled.
+//! A move first adds the new replicas. When they are in sync, the same ISR change removes the old ones. Until then the
+//! partition has all of them, so it never has fewer replicas in sync than before, and the move can be cancelled.
 
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, DirectoryId};
@@ -51,7 +50,8 @@ pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) 
 pub(in crate::decide) fn completed(
     context: &DecisionContext<'_>,
     draft: &Draft,
-    (topic, index): (&TopicImage, i32),
+    topic: &TopicImage,
+    index: i32,
     state: PartitionImage,
 ) -> PartitionImage {
     if !state.is_moving() || !state.adding_replicas.iter().all(|id| state.isr.contains(id)) {
@@ -64,7 +64,7 @@ pub(in crate::decide) fn completed(
     if in_sync_after < in_sync_before.min(staying).max(1) {
         return state;
     }
-    reduced(context, draft, (topic, index), &state, &stays)
+    reduced(context, draft, topic, index, &state, &stays)
 }
 
 /// The partition with only its original replicas. `None` if that would lose committed records and
@@ -72,11 +72,12 @@ pub(in crate::decide) fn completed(
 pub(in crate::decide) fn cancelled(
     context: &DecisionContext<'_>,
     draft: &Draft,
-    partition: (&TopicImage, i32),
+    topic: &TopicImage,
+    index: i32,
     state: &PartitionImage,
     may_lose: bool,
 ) -> Option<PartitionImage> {
-    let after = reduced(context, draft, partition, state, &|id| !state.adding_replicas.contains(id));
+    let after = reduced(context, draft, topic, index, state, &|id| !state.adding_replicas.contains(id));
     let is_complete = |id: &BrokerId| state.isr.contains(id) || state.elr.contains(id);
     let is_possible = match after.leader {
         Some(leader) => is_complete(&leader) || may_lose,
@@ -90,7 +91,8 @@ pub(in crate::decide) fn cancelled(
 fn reduced(
     context: &DecisionContext<'_>,
     draft: &Draft,
-    (topic, index): (&TopicImage, i32),
+    topic: &TopicImage,
+    index: i32,
     state: &PartitionImage,
     stays: &dyn Fn(&BrokerId) -> bool,
 ) -> PartitionImage {

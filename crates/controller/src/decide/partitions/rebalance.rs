@@ -5,8 +5,8 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use super::election::{Election, Target, partitions_where};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The most leaderships that move in one step while their leaders still serve. The next step
-/// follows when all brokers have applied this one.
+/// The maximum number of leaderships that move in one step while their leaders still serve. The next
+/// step follows when all brokers have applied this one.
 pub const LEADERS_MOVED_AT_ONCE: usize = 2000;
 
 /// Whether the preferred replica could lead the partition but does not.

@@ -59,7 +59,7 @@ fn alter_one(
     if after.as_ref().is_some_and(|log| !log.is_valid()) {
         return Err(ErrorCode::InvalidRequest);
     }
-    // Only the bucket has these records, so no mistake of a broker may give them up.
+    // Tiered records may exist only in object storage, so a faulty broker must not be able to discard them.
     let is_tiered = |log: Option<&RemoteLog>| log.is_some_and(|log| log.usage == RemoteLogUse::Tiered);
     let settings = image.configs.get(&ConfigResource::topic(topic.name.clone()));
     let stays_tiered = settings.and_then(|settings| REMOTE_STORAGE_ENABLE.set_in(&**settings)) == Some(true);

@@ -16,7 +16,7 @@ pub(in crate::raft) fn is_corruption(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<Corruption>())
 }
 
-/// `None` instead of an error that is corruption.
+/// Converts a corruption error to `Ok(None)`. Other errors are returned.
 pub(in crate::raft) fn unless_corrupt<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if is_corruption(&error) => Ok(None),

@@ -1,8 +1,8 @@
 //! The number of writes that the store has flushed, in a file of its own.
 //!
-//! sled takes corruption in its file for an interrupted write, and drops everything after it. The
-//! store counts its writes, so a count below this file's reveals the loss. The file is written after
-//! each flush and is not flushed itself: an older value only proves less.
+//! sled mistakes corruption in its file for an interrupted write, and drops everything after it. The store counts its
+//! writes, so a count below the marker's reveals the loss. The marker is written after each flush and is not flushed
+//! itself: a stale marker can miss a loss, but never reports a false one.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -46,7 +46,7 @@ impl FlushMarker {
         self.writes
     }
 
-    /// Never lowers the count, so that a loss is found again at the next start.
+    /// Never lowers the count, so that a loss is found again at the next startup.
     pub fn advance(&mut self, writes: u64) -> io::Result<()> {
         if writes > self.writes {
             self.file.write_all_at(&encode(writes), 0)?;

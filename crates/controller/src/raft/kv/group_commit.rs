@@ -9,10 +9,9 @@ use super::MetaStore;
 
 type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// The most flushes that may wait. Raft has only a few under way; beyond that the writer waits for
-/// the disk.
+/// The maximum number of queued flushes. Raft has only a few in flight. A full queue blocks the writer.
 const QUEUE_LIMIT: usize = 1024;
-/// How long a completed flush is taken as the disk's speed.
+/// How long the duration of the last flush is used as an estimate for the next one.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(10);
 
 #[derive(Default)]

@@ -43,9 +43,8 @@ pub(super) trait MetaStore: Send + Sync + 'static {
     /// The last entry of `from..to`.
     fn last(&self, from: &[u8], to: &[u8]) -> io::Result<Option<(Vec<u8>, Vec<u8>)>>;
 
-    /// Applies changes. Readers see them at once. After a crash either all of a batch are there or
-    /// none, in the order of the calls. They are on the disk when the next [`MetaStore::sync`]
-    /// returns.
+    /// Applies a batch, which readers see immediately. Batches survive a crash atomically and in order. A batch is
+    /// durable when the next [`MetaStore::sync`] returns.
     fn write(&self, batch: Vec<Write>) -> io::Result<()>;
 
     /// Returns when everything written before is on the disk.

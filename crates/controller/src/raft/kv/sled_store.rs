@@ -19,16 +19,16 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// sled 0.34.7 with durable writes.
 ///
-/// Its own `flush` only starts to write its file (`sync_file_range`). In simulated power cuts most
-/// runs lost acknowledged data. So each sync also calls `fdatasync` on that file, and flushes the
-/// directory when a new file appeared.
+/// sled's own `flush` only starts to write its file (`sync_file_range`). In simulated power cuts most runs lost
+/// acknowledged data. So each sync also calls `fdatasync` on that file, and flushes the directory when a new file
+/// appeared.
 pub(in crate::raft) struct SledStore {
     db: sled::Db,
     data: File,
     directory: File,
     path: PathBuf,
     directory_changed: Mutex<Option<SystemTime>>,
-    /// The number of batches ever written. Each batch stores it.
+    /// The number of batches ever written. Each batch also stores this count.
     writes: Mutex<u64>,
     flushed: Mutex<FlushMarker>,
 }
@@ -70,7 +70,7 @@ impl SledStore {
             path: path.to_owned(),
             directory_changed: Mutex::new(None),
         };
-        // Written when the store is created. sled never flushes it.
+        // sled writes `conf` when it creates the store, but never flushes the file.
         File::open(path.join("conf"))?.sync_all()?;
         store.sync()?;
         Ok(store)
@@ -157,7 +157,7 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
     if unfinished.is_empty() {
         return Ok(());
     }
-    // Another process that has the store open may be writing them now. sled reports the lock later.
+    // Another process that has the store open may be writing these snapshots now. sled reports the lock later.
     let _lock = match File::open(path.join("db")) {
         Ok(db) => match rustix::fs::flock(&db, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => Some(db),

@@ -41,8 +41,8 @@ impl Quorum {
         }
     }
 
-    /// The configured controllers that should be voters but are not, with their addresses. Empty
-    /// unless this controller is both the leader and a voter, because only then its list applies.
+    /// The configured controllers that should be voters but are not, with their addresses. Empty unless this controller
+    /// is both the leader and a voter, because only then does its configuration apply.
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
         let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
         let is_voter = |id| members(id).any(|member| member.is_voter);

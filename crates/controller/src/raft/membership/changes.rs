@@ -20,23 +20,22 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(4);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often to look for voters that should not vote. This involves requests to the other
-/// controllers.
+/// How often to look for stale or unlisted voters. Each check sends requests to the other controllers.
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
 /// A learner that is at most this many entries behind may become a voter.
 const CLOSE_ENTRIES: u64 = 64;
-/// The most members. When it is reached, learners that do not answer make room.
+/// The limit for voters plus learners. At the limit, unresponsive learners are removed to admit a new member.
 const MAX_MEMBERS: usize = 64;
 
 const LIVENESS_ATTEMPTS: usize = 3;
 
-/// The answer to a controller that wants to join.
+/// The outcome of a controller's request to join the quorum.
 #[derive(Debug)]
 pub(in crate::raft) enum JoinOutcome {
     Joined,
     /// Another controller leads; the field names it, if it is known.
     NotLeader(Option<(RaftId, QuorumNode)>),
-    /// The leader could not send it messages yet.
+    /// The leader cannot reach the joining controller yet.
     Unreachable(String),
     Rejected(String),
 }
@@ -104,8 +103,8 @@ impl Quorum {
         responses.into_iter().find(|it| it.raft_id == raft_id && it.node != *moved).map(|original| original.address)
     }
 
-    /// Refuses a joining controller that cannot replay the log or does not answer at its own
-    /// address. As a member it would count, but never receive anything.
+    /// Rejects a joining controller that cannot replay the log or does not respond at its advertised address. Such a
+    /// controller would be counted as a member, but could never replicate.
     async fn rejection_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
         let responses = self.describe(self.all_addresses_of([node])).await;
         if let Some(joiner) = responses.iter().find(|response| response.raft_id == raft_id) {
@@ -115,7 +114,8 @@ impl Quorum {
             }
             return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Rejected);
         }
-        let (node_id, address) = (node.node_id, format_address(&node.host, node.port));
+        let node_id = node.node_id;
+        let address = format_address(&node.host, node.port);
         Some(match responses.iter().find(|response| response.address == address) {
             Some(other) => JoinOutcome::Rejected(format!(
                 "node {node_id} says that its controller is at {address}, where node {} answers: correct node.id or \
@@ -126,8 +126,8 @@ impl Quorum {
         })
     }
 
-    /// The refusal if another process runs with this `node.id`. Then the joining one is
-    /// misconfigured, and not a node that lost its disk.
+    /// Returns an error message if another process runs with the joiner's `node.id`. The joiner is then misconfigured,
+    /// and not a node that lost its disk.
     async fn node_id_in_use(&self, membership: &Membership, joiner: &QuorumNode) -> Option<String> {
         let own = self.address_book.own();
         if joiner.node_id == own.node_id {
@@ -153,8 +153,8 @@ impl Quorum {
         None
     }
 
-    /// Whether this controller answers at the address. A busy one may need several attempts. A dead
-    /// one accepts no connection.
+    /// Whether member `id` responds at the address. Retries while the address accepts connections, because a busy
+    /// controller may respond late.
     async fn responds_at(&self, id: RaftId, host: &str, port: u16) -> bool {
         for _ in 0..LIVENESS_ATTEMPTS {
             let found = self.describe([format_address(host, port)]).await;
@@ -165,8 +165,8 @@ impl Quorum {
         false
     }
 
-    /// Makes one change and waits for it. With `retain` removed voters stay as learners. Failures
-    /// are logged; the caller tries again later.
+    /// Makes one membership change and waits for it. With `retain` removed voters stay as learners. Failures are
+    /// logged; the caller tries again later.
     pub(super) async fn change(&self, change: ChangeMembers<RaftId, QuorumNode>, retain: bool) -> bool {
         let what = format!("{change:?}");
         match timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await {
@@ -201,7 +201,7 @@ impl Quorum {
             }
             let now = metrics.borrow().clone();
             self.contacts.compare_logs(&now);
-            // The lock is taken while a request changes the voters.
+            // Skip this round while an AddRaftVoter or RemoveRaftVoter request holds the lock.
             if let Ok(_guard) = self.changing_voters.try_lock() {
                 if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await).await {
                     self.change(change, false).await;
@@ -225,7 +225,8 @@ impl Quorum {
         }
         let responses = self.describe(self.all_addresses_of(nodes.values().copied())).await;
         let alive = responses.iter().map(|response| response.raft_id).collect();
-        let (gone, demoted) = (stale_voters(&voters, &alive), unlisted(&voters, &responses));
+        let gone = stale_voters(&voters, &alive);
+        let demoted = unlisted(&voters, &responses);
         // A voter without a process is removed completely. An unlisted one stays a learner, because
         // it still needs the metadata.
         let (removed, retain) = if gone.is_empty() { (demoted, true) } else { (gone, false) };
@@ -243,8 +244,8 @@ impl Quorum {
         let own = self.address_book.listed();
         let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
         if own.len() <= 1 {
-            // A list that names only this controller is that of a cluster of one. Others may have
-            // joined since, and a request may have removed this controller from the voters.
+            // A list that names only this controller configures a single-node cluster. Others may have joined since,
+            // and a request may have removed this controller from the voters.
             BTreeSet::new()
         } else if voters.contains(&metrics.id) {
             own.into_keys().collect()
@@ -279,8 +280,10 @@ impl Quorum {
             self.describe(addresses).await.iter().map(|response| response.raft_id).chain([metrics.id]).collect();
         // Another change may have been made in the meantime.
         let now = self.metrics().borrow().clone();
-        let change = |id| change_for_learner(membership, id, self.has_caught_up(id, &now), &alive);
-        learners.into_iter().find_map(change).filter(|_| now.membership_config == metrics.membership_config)
+        if now.membership_config != metrics.membership_config {
+            return None;
+        }
+        learners.into_iter().find_map(|id| change_for_learner(membership, id, self.has_caught_up(id, &now), &alive))
     }
 
     pub(super) fn has_caught_up(&self, id: RaftId, metrics: &Metrics) -> bool {

@@ -9,14 +9,14 @@ use crate::decide::Controllers;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
 
-/// A cached connection may lead to a process that has restarted, and a busy one may answer late.
+/// Requests are retried, because a cached connection may be stale and a busy controller may respond late.
 const ATTEMPTS: usize = 3;
 /// A new cluster asks only once for its feature levels and initial users, so it waits longer.
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {
-    /// Asks all members for their features. Learners that do not answer are left out, because a
-    /// controller that was removed and stopped stays a learner.
+    /// Asks all members for their features. Learners that do not respond are left out, because a controller that was
+    /// removed and stopped stays a learner.
     pub async fn survey_controllers(&self) -> Controllers {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
@@ -37,7 +37,8 @@ impl Quorum {
 
     /// Stops this controller if its metadata has a finalized level that it does not support.
     pub async fn stop_at_unsupported_level(self: Arc<Quorum>) {
-        let (mut versions, supported) = (self.feed.watch_version(), features::supported());
+        let mut versions = self.feed.watch_version();
+        let supported = features::supported();
         loop {
             if let Err(reason) = features::check_supported(&self.feed.image(), "this controller", &supported) {
                 return self.fail(reason);
@@ -49,10 +50,11 @@ impl Quorum {
     }
 }
 
-/// Checks that a joining controller can replay the metadata log. It checks all other features
-/// itself, once it has the metadata.
+/// Checks that a joining controller can replay the metadata log. The joiner checks all other features itself, once it
+/// has the metadata.
 pub(super) fn check_joiner(image: &MetadataImage, joiner: &Description) -> Result<(), String> {
-    let (name, node_id) = (features::RAFTSMAN_METADATA_VERSION, joiner.node.node_id);
+    let name = features::RAFTSMAN_METADATA_VERSION;
+    let node_id = joiner.node.node_id;
     let level = image.feature_level(name);
     if features::levels(&joiner.features, name).contains(&level) {
         return Ok(());

@@ -1,11 +1,10 @@
 //! How a controller with an empty log becomes part of a cluster.
 //!
-//! It asks the other controllers to describe themselves. If one belongs to a cluster, it joins: the
-//! leader adds it as a learner, and makes it a voter if its `node.id` is listed. If a majority of
-//! the listed voters has empty logs, the one with the lowest id forms the cluster. Two candidates
-//! that see different majorities must not form two clusters. So every voter with an empty log
-//! promises itself to one candidate and keeps the promise across restarts. A candidate initializes
-//! the cluster only with a majority of promises, its own being the last.
+//! The controller asks the other controllers to describe themselves. If one belongs to a cluster, it joins: the leader
+//! adds it as a learner, and makes it a voter if its `node.id` is listed. If a majority of the listed voters has empty
+//! logs, the one with the lowest id forms the cluster. Two candidates that see different majorities must not form two
+//! clusters. So every voter with an empty log promises itself to one candidate and keeps the promise across restarts. A
+//! candidate initializes the cluster only with a majority of promises, its own being the last.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -86,9 +85,8 @@ impl LastingError {
 }
 
 impl Quorum {
-    /// Looks for a cluster, or forms one, until this controller is a member. Then keeps it one,
-    /// at its current address. `configured` is the cluster id of `meta.properties`; a cluster
-    /// with another id is refused.
+    /// Joins or forms a cluster, and then keeps this controller a member at its current address. `configured` is the
+    /// cluster id of `meta.properties`; a cluster with another id is rejected.
     pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
         let mut search = Search::new();
         let membership = async {
@@ -102,7 +100,7 @@ impl Quorum {
         }
     }
 
-    /// One attempt. Returns whether this controller is a member now.
+    /// Makes one attempt to join or form a cluster. Returns whether this controller is a member now.
     async fn attempt(&self, configured: Option<&str>, search: &mut Search) -> Result<bool, String> {
         let own_id = self.identity.raft_id();
         let seeds = self.describe_seeds().await;
@@ -144,8 +142,8 @@ impl Quorum {
         Ok(false)
     }
 
-    /// An empty metadata log must not become the cluster's while the cluster's data still exists:
-    /// brokers delete replicas of topics that the metadata does not contain.
+    /// Fails if this node was in a cluster before. An empty metadata log must not form a cluster over existing data,
+    /// because brokers delete replicas of topics that the metadata does not contain.
     fn check_never_joined(&self) -> Result<(), String> {
         let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
         Err(format!(
@@ -188,9 +186,8 @@ impl Quorum {
         search.majority.may_form(own, &candidates, self.address_book.initial_voters().len(), Instant::now())
     }
 
-    /// Majorities of two different lists may have no common member. So only controllers with the
-    /// same list form a cluster. A controller that answers at another node's address has a wrong
-    /// `node.id`.
+    /// Only controllers with the same voter list form a cluster, because majorities of different lists may not overlap.
+    /// A controller that responds at another node's address has a wrong `node.id`, and is left out.
     fn may_form_with(&self, other: &Description) -> bool {
         let own = self.address_book.initial_voters();
         let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
@@ -262,8 +259,8 @@ impl Quorum {
         }
     }
 
-    /// Answers a candidate. A promise can only be renewed for another attempt of the same
-    /// candidate, which proves that the candidate is not bound to the earlier one.
+    /// Handles a candidate's request for a promise, and returns whether it is granted. Only the same candidate can
+    /// replace an earlier promise: its new request proves that it has abandoned the earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
         if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
             return Ok(false);
@@ -297,8 +294,7 @@ impl Quorum {
         }
         let joined = Binding { cluster_id: cluster_id.as_str().into(), promised_to: None };
         let promise_is_void = |promised_to: RaftId| {
-            // The candidate itself belongs to another cluster, so the promised one was never
-            // formed.
+            // The candidate has joined this cluster, so it never formed the cluster that the promise was for.
             others.iter().any(|o| o.raft_id == promised_to && o.cluster_id.as_deref() == Some(&cluster_id))
         };
         let own_id = self.identity.raft_id();
@@ -329,7 +325,7 @@ impl Quorum {
     }
 
     /// # Errors
-    /// The leader has refused for so long that it will not change its answer.
+    /// The leader has kept rejecting this controller for [`REJECTED_FOR`].
     pub(super) async fn ask_to_join(
         &self,
         cluster_id: &str,

@@ -12,7 +12,7 @@ use crate::raft::quorum::description::ASK_TIMEOUT;
 use crate::raft::types::{QuorumNode, RaftId};
 
 impl Quorum {
-    /// The first users of the other members that answer.
+    /// Collects the initial SCRAM users of the other members that respond.
     pub async fn survey_initial_users(&self) -> ScramUsers {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let others = membership.nodes().filter(|(id, _)| **id != self.identity.raft_id());

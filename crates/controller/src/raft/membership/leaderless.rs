@@ -22,14 +22,16 @@ impl Quorum {
     /// While there is no leader, logs once for each reason which voters are missing. Also logs when
     /// this controller becomes a voter.
     pub async fn log_while_leaderless(self: Arc<Quorum>) {
-        let (mut wait_log, started) = (WaitLog::once(LOG_AFTER), Instant::now());
+        let mut wait_log = WaitLog::once(LOG_AFTER);
+        let started = Instant::now();
         let mut metrics = self.metrics();
         let mut has_compared = false;
         let mut votes = false;
         loop {
             let membership = metrics.borrow_and_update().membership_config.membership().clone();
-            let (is_changing, voters) = (membership.get_joint_config().len() > 1, voters_of(&membership));
-            // Until a change is complete, the majority of the earlier voters still counts.
+            let is_changing = membership.get_joint_config().len() > 1;
+            let voters = voters_of(&membership);
+            // Until a membership change is complete, the old voter set still applies, so no new role is logged.
             let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
             if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
                 let change = match votes {
@@ -44,8 +46,8 @@ impl Quorum {
                     has_compared = true;
                     self.compare_lists().await;
                 }
-                // A leader that is cut off from its majority changes no metrics except the time
-                // since the last answer.
+                // Also poll: when a leader is partitioned from its majority, no metric changes except the time since
+                // the last response.
                 tokio::select! {
                     changed = metrics.changed() => if changed.is_err() { return },
                     () = sleep(CHECK_INTERVAL) => {}
@@ -54,10 +56,15 @@ impl Quorum {
             }
             if !voters.is_empty() {
                 let addresses = self.all_addresses_of(voters.values());
-                // `verify` reports a store that cannot be read.
+                // Errors are ignored here, because `verify` reports an unreadable store.
                 let found = self.describe_and_compare(addresses).await.unwrap_or_default();
-                let own = (self.identity.raft_id(), self.participation());
-                let reason = sentence(own, &membership, &found, self.address_book.reform_command());
+                let reason = sentence(
+                    self.identity.raft_id(),
+                    self.participation(),
+                    &membership,
+                    &found,
+                    self.address_book.reform_command(),
+                );
                 if let Some(reason) = wait_log.due(reason, started.elapsed()) {
                     tracing::warn!("{reason}");
                 }
@@ -66,8 +73,8 @@ impl Quorum {
         }
     }
 
-    /// A list that differs between controllers does not harm a formed cluster, but is probably a
-    /// mistake.
+    /// Warns if `controller.quorum.voters` differs between controllers. A difference does not harm a formed cluster,
+    /// but is probably a mistake.
     async fn compare_lists(&self) {
         let own = self.address_book.listed();
         for other in self.describe_seeds().await {
@@ -89,9 +96,10 @@ fn voters_of(membership: &Membership) -> BTreeMap<RaftId, QuorumNode> {
     membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect()
 }
 
-/// The missing voters of a cluster without a leader.
+/// The warning that names the missing voters of a leaderless quorum. `None` if a majority is present.
 fn sentence(
-    (own, participation): (RaftId, Participation),
+    own: RaftId,
+    participation: Participation,
     membership: &Membership,
     found: &[Description],
     reform_command: &str,
@@ -103,7 +111,8 @@ fn sentence(
                       that was not replaced";
         return Some(reason.to_owned());
     }
-    let (voters, mut missing) = (voters_of(membership), BTreeMap::new());
+    let voters = voters_of(membership);
+    let mut missing = BTreeMap::new();
     for (id, node) in &voters {
         let member = found.iter().find(|described| described.raft_id == *id);
         let trouble = match (member, found.iter().find(|described| described.node.node_id == node.node_id)) {
@@ -153,13 +162,13 @@ mod tests {
             log: LogReport::default(),
             listed: [].into(),
         };
-        let says = |found: &[Description]| sentence((1, Participation::Full), &voters, found, "reform");
+        let says = |found: &[Description]| sentence(1, Participation::Full, &voters, found, "reform");
         let text = says(&[described(2, 77)]).unwrap();
         assert!(text.contains("1 of 3") && text.contains("node 2 at host2:9093 has lost its metadata log"), "{text}");
         assert!(text.contains("node 3 at host3:9093 does not respond") && !text.contains('\n'), "{text}");
         assert_eq!(says(&[described(2, 2)]), None, "two of three elect");
         let joint = membership(&[&[1, 2, 3], &[1, 2, 13]], &[]);
-        let says_joint = |found: &[Description]| sentence((1, Participation::Full), &joint, found, "reform");
+        let says_joint = |found: &[Description]| sentence(1, Participation::Full, &joint, found, "reform");
         assert_eq!(says_joint(&[described(2, 2)]), None, "a majority of both sets");
         assert!(says_joint(&[described(3, 13)]).unwrap().contains("1 of 3 voters"));
         let outdated = Description { log: LogReport { abstains: true, ..LogReport::default() }, ..described(2, 2) };

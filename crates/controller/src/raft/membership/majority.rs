@@ -15,9 +15,9 @@ pub(super) struct Majority {
 }
 
 impl Majority {
-    /// Whether `own` forms the cluster now. `candidates` are the present ones of `listed` voters,
-    /// including itself if it is listed. It has to have the lowest id of a majority, and the others
-    /// must have had time to appear.
+    /// Whether node `own` should form the cluster now. `candidates` are the listed voters that are present, including
+    /// `own` if it is listed, and `listed` is the size of the list. `own` must have the lowest id of a majority, and
+    /// the other voters must have had time to start.
     pub fn may_form(&mut self, own: BrokerId, candidates: &[BrokerId], listed: usize, now: Instant) -> bool {
         if candidates.len() * 2 <= listed || candidates.iter().min() != Some(&own) {
             self.since = None;

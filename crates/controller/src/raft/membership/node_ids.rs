@@ -8,8 +8,7 @@ use raftsman_types::BrokerId;
 use crate::raft::quorum::description::Description;
 use crate::raft::types::RaftId;
 
-/// Returns why this controller cannot be the node that its `node.id` says, if the answers prove
-/// that.
+/// Returns an error message if the responses prove that this controller's `node.id` is wrong.
 ///
 /// Such a node must neither form nor join a cluster. It would vote under another node's id, at an
 /// address where the others do not look for it.
@@ -34,9 +33,8 @@ pub(super) fn contradiction(
     ))
 }
 
-/// Voters whose `node.id` belongs to another live voter. A node that started with a copied id
-/// leaves such a voter behind when the id is corrected. It never votes, but counts for the
-/// majority.
+/// Voters whose `node.id` belongs to another live voter. A node that started with a copied id leaves such a voter
+/// behind when the id is corrected. A stale voter never votes, but raises the size of a majority.
 pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet<RaftId>) -> BTreeSet<RaftId> {
     let has_live_duplicate = |id: &RaftId, node_id: &BrokerId| {
         voters.iter().any(|(other, n)| other != id && n == node_id && alive.contains(other))
@@ -45,9 +43,9 @@ pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet
     stale_voters.map(|(id, _)| *id).collect()
 }
 
-/// Voters that are not in `controller.quorum.voters`. The list of most voters counts, and only once
-/// every controller in it votes, answers and has the same list. A list that was changed on some
-/// nodes only has no effect.
+/// Voters that are not in `controller.quorum.voters`. A list applies only if it names a majority of the voters, and
+/// every controller in it votes, responds and has the same list. A list that was changed on only some nodes has no
+/// effect.
 pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Description]) -> BTreeSet<RaftId> {
     let votes = |response: &&Description| voters.get(&response.raft_id) == Some(&response.node.node_id);
     let is_agreed = |list: &BTreeSet<BrokerId>| {
@@ -110,8 +108,7 @@ mod tests {
         assert!(wrong.contains("host3:9093") && wrong.contains("node.id=3"), "{wrong}");
         assert_eq!(contradiction((10, BrokerId(1)), &list, &responses), None);
         assert_eq!(contradiction((20, BrokerId(2)), &list, &responses), None);
-        // This node cannot reach its own address, as with some port mappings. The other answer is
-        // proof enough.
+        // This node cannot reach its own address, as with some port mappings. The other response is proof enough.
         let wrong = contradiction((30, BrokerId(2)), &list, &responses[..2]).unwrap();
         assert!(wrong.contains("node.id 2 is in use") && wrong.contains("host2:9093"), "{wrong}");
         assert_eq!(contradiction((30, BrokerId(3)), &list, &responses[..2]), None);

@@ -14,7 +14,7 @@ use crate::raft::quorum::description::Description;
 use crate::raft::storage::stopped::{LastState, StoppedController};
 use crate::raft::types::format_address;
 
-/// Long, because a running controller that is overlooked will be excluded from the quorum.
+/// The timeout is long, because a running controller that is overlooked will be excluded from the quorum.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running controller that has the metadata of a cluster.
@@ -29,7 +29,8 @@ impl LastState {
     /// Looks for running controllers at the configured addresses and at those of the voters.
     pub fn running_controllers<'a>(&'a self, config: &'a ControllerConfig) -> BoxFuture<'a, Vec<RunningController>> {
         Box::pin(async move {
-            let (address_book, peers) = (AddressBook::new(config), Peers::new(config.controller_security.clone()));
+            let address_book = AddressBook::new(config);
+            let peers = Peers::new(config.controller_security.clone());
             let voters = self.voters.iter().filter(|voter| voter.node_id != config.node_id);
             let voters = voters.map(|voter| format_address(&voter.host, voter.port));
             let addresses: BTreeSet<String> = voters.chain(address_book.seeds()).collect();
@@ -46,7 +47,7 @@ impl StoppedController {
     /// Makes this controller the only voter. Former members that reach the new quorum stop.
     ///
     /// # Errors
-    /// The store cannot be read or written. It is then either unchanged or completely re-formed.
+    /// The store cannot be read or written. The store is then either unchanged or completely re-formed.
     pub fn reform_quorum(self, config: &ControllerConfig) -> BoxFuture<'static, io::Result<()>> {
         let now_ms = WallTime::from(SystemTime::now()).0.unsigned_abs();
         Box::pin(self.reform(AddressBook::new(config).own().clone(), now_ms))

@@ -11,7 +11,7 @@ use super::formation::Search;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::participation::Participation;
 
-/// The shortest pause between verifications. It applies while the other controllers may be starting, too.
+/// The shortest pause between verifications. Used at startup, until the first verification succeeds.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const STARTING_FOR: Duration = Duration::from_secs(10);
 const LEADERLESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -20,7 +20,8 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Quorum {
     pub async fn keep_verifying(self: Arc<Quorum>) {
-        let (mut log, started) = (WaitLog::repeating(Duration::ZERO, LOG_INTERVAL), Instant::now());
+        let mut log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
+        let started = Instant::now();
         let mut former_log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
         loop {
             let responses = self.verify().await;
@@ -39,8 +40,8 @@ impl Quorum {
         }
     }
 
-    /// The quorum may have removed this controller, or have another address for it. Its own log cannot
-    /// show either.
+    /// Asks to rejoin whenever the quorum has a leader that does not contact this controller. The quorum may have
+    /// removed this controller or have an old address for it, and the local log shows neither.
     ///
     /// # Errors
     /// The leader keeps rejecting this controller.

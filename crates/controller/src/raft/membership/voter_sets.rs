@@ -10,7 +10,7 @@ use raftsman_types::BrokerId;
 
 use crate::raft::types::{Membership, QuorumNode, RaftId};
 
-/// Whether the members that count are a majority of each set of voters.
+/// Whether the members that satisfy the predicate are a majority of each voter set.
 pub(in crate::raft) fn is_majority(membership: &Membership, counts: impl Fn(RaftId) -> bool) -> bool {
     let sets = membership.get_joint_config();
     !sets.is_empty() && sets.iter().all(|set| 2 * set.iter().filter(|id| counts(**id)).count() > set.len())
@@ -41,8 +41,8 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // A change that cannot be committed now would still need the learner after its node has
-        // returned with the original disk.
+        // Promote only if the change can be committed now. A pending change would still depend on the learner after its
+        // node has returned with the original disk.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))

@@ -1,9 +1,8 @@
 //! Changes the voters by request (KIP-853), in a quorum whose voters are not given by
 //! `controller.quorum.voters`.
 //!
-//! One change at a time, and none that leaves the quorum without a majority that responds. The
-//! change itself needs a majority of both the earlier and the later voters, so that nothing
-//! committed is lost.
+//! Only one change runs at a time, and no change may leave the quorum without a responsive majority. A change needs a
+//! majority of both the old and the new voters, so that nothing committed is lost.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,11 +22,11 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 
 /// How often to check whether a new controller has caught up.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
-/// How long to wait for another change.
+/// How long to wait for another voter change to finish.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the members may take to apply a change that was made.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a controller may take to catch up if it asks for its vote itself.
+/// How long a controller may take to catch up if it has asked to become a voter (auto-join).
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -54,7 +53,7 @@ impl Quorum {
     /// Makes a controller that follows the metadata a voter, once it has caught up.
     ///
     /// # Errors
-    /// With Kafka's codes. Only `RequestTimedOut` may mean that the change is made later.
+    /// Errors have Kafka's codes. Only `RequestTimedOut` may mean that the change is made later.
     pub async fn add_voter(
         &self,
         node_id: BrokerId,
@@ -119,7 +118,7 @@ impl Quorum {
         })
     }
 
-    /// Makes a voter a learner. It follows the metadata until it is stopped.
+    /// Makes a voter a learner. The learner follows the metadata until it is stopped.
     ///
     /// # Errors
     /// As for [`add_voter`](Quorum::add_voter).
@@ -172,8 +171,8 @@ impl Quorum {
         }
     }
 
-    /// Refuses the change if `controller.quorum.voters` determines the voters. A list that names
-    /// only its own node is that of a cluster of one, which others may join.
+    /// Rejects the change if `controller.quorum.voters` determines the voters (a static quorum). A list that names only
+    /// its own node configures a single-node cluster, which others may join.
     fn check_unlisted(&self, responses: &[Description]) -> Result<(), RequestError> {
         let own = (self.address_book.own().node_id, self.address_book.listed().into_keys().collect());
         let mut lists = responses.iter().map(|response| (response.node.node_id, response.listed.clone())).chain([own]);
@@ -188,12 +187,12 @@ impl Quorum {
     }
 
     async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
-        // A leader that removes itself may get no answer, although the change is made.
+        // A leader that removes itself may get no response, although the change is made.
         let is_made = |metrics: &Metrics| {
             let stored = &metrics.membership_config;
             *stored.log_id() <= metrics.last_applied && *stored.membership().get_joint_config() == [voters.clone()]
         };
-        // Raft refuses while another change is not committed, such as that of a member's address.
+        // Retry, because Raft rejects the change while another one, such as an address update, is uncommitted.
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         while !self.change(ChangeMembers::ReplaceAllVoters(voters.clone()), true).await
             && !is_made(&self.metrics().borrow())
@@ -211,9 +210,8 @@ impl Quorum {
         }
     }
 
-    /// Asks the leader for a vote, until this controller has one
-    /// (`controller.quorum.auto.join.enable`, KIP-1186). If it is taken away later, it is only
-    /// asked for again after a restart.
+    /// Asks the leader to make this controller a voter, until it is one (`controller.quorum.auto.join.enable`,
+    /// KIP-1186). A voter that is removed later asks again only after a restart.
     pub async fn ask_for_vote(self: Arc<Quorum>) {
         let own_id = self.identity.raft_id();
         let mut last_rejection = String::new();
@@ -234,7 +232,7 @@ impl Quorum {
                 wants_vote: true,
             };
             match timeout(JOIN_TIMEOUT, client.join(request)).await {
-                // An operator may remove the vote before the next check would see it.
+                // Return now: if an operator removed this voter before the next check, the loop would add it again.
                 Ok(Ok(reply)) if reply.get_ref().joined => return,
                 Ok(Err(status)) if status.message() != last_rejection => {
                     tracing::warn!("this controller cannot become a voter yet: {}", status.message());

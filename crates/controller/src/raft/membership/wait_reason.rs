@@ -13,21 +13,21 @@ pub(super) struct WaitReason<'a> {
     pub own: BrokerId,
     /// The initial voters with their addresses.
     pub listed: BTreeMap<BrokerId, String>,
-    /// The setting or flag that lists them.
+    /// The setting or flag that lists the initial voters.
     pub source: &'static str,
     pub bootstrap: Vec<String>,
-    /// The controllers that answer.
+    /// The other controllers that respond.
     pub others: &'a [Description],
     /// The cluster that this controller has promised to help form, and the candidate.
     pub promised: Option<(&'a str, RaftId)>,
-    /// Evidence that it was in a cluster before, if its metadata log is empty now.
+    /// Evidence that this controller was in a cluster before, if its metadata log is empty now.
     pub lost_log: Option<&'a str>,
-    /// Why its last attempt to join failed.
+    /// Why the last attempt to join failed.
     pub not_joined: Option<&'a str>,
 }
 
 impl WaitReason<'_> {
-    /// What it is waiting for. `None` if it is about to join.
+    /// Describes what this controller is waiting for. `None` if it is about to join.
     pub fn sentence(&self) -> Option<String> {
         let source = self.source;
         if let Some(member) = self.others.iter().find(|other| other.is_member()) {
@@ -111,7 +111,7 @@ impl WaitReason<'_> {
         !self.listed.is_empty() && !other.listed.is_empty() && !self.listed.keys().eq(&other.listed)
     }
 
-    /// The configured controllers that do not answer.
+    /// The configured controllers that do not respond.
     fn absent(&self) -> String {
         let responds = |address: &String| self.others.iter().any(|other| other.address == *address);
         let listed = self.listed.iter().filter(|(id, _)| **id != self.own);

@@ -121,7 +121,8 @@ impl AddressBook {
         addresses.first().map(|(host, port)| format_address(host, *port)).unwrap_or_default()
     }
 
-    /// Whether this node forms a cluster alone if its only bootstrap server is the node itself.
+    /// Whether there are no initial voters and at most one bootstrap server. If that server is this node, the node
+    /// forms a cluster alone.
     pub fn has_one_bootstrap_server(&self) -> bool {
         self.initial_voters.is_empty() && self.bootstrap.len() <= 1
     }

@@ -26,7 +26,7 @@ pub(crate) struct Contact {
 }
 
 impl Contacts {
-    /// The member has answered one of Raft's messages.
+    /// Records that the member has responded to a Raft request.
     pub fn responded(&self, member: RaftId) {
         self.0.lock().by_member.entry(member).or_default().responded = Some(Instant::now());
     }

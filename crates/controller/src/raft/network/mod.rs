@@ -63,9 +63,12 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     type Network = Network;
 
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
-        let (identity, address_book, contacts) =
-            (self.identity.clone(), self.address_book.clone(), self.contacts.clone());
-        let (acknowledgements, peers, node) = (self.acknowledgements.clone(), self.peers.clone(), node.clone());
+        let identity = self.identity.clone();
+        let address_book = self.address_book.clone();
+        let contacts = self.contacts.clone();
+        let acknowledgements = self.acknowledgements.clone();
+        let peers = self.peers.clone();
+        let node = node.clone();
         Network {
             identity,
             address_book,
@@ -97,7 +100,7 @@ pub(super) struct Network {
 /// An append that may outlast its deadline, the heartbeat interval. When openraft repeats it, the
 /// first attempt is awaited. Otherwise a large entry would never get across a slow link.
 struct LargeAppend {
-    /// The sender's vote, the entry before the first one, and the last one.
+    /// Identifies the append: the leader's vote, the previous log id, and the id of the last entry.
     identity: (Vote, Option<LogId>, Option<LogId>),
     call: JoinSet<Result<Response<pb::AppendEntriesReply>, Status>>,
 }
@@ -129,8 +132,8 @@ impl Network {
         Ok(self.connection.insert((address, made)).1.clone())
     }
 
-    /// openraft makes a `Network` for each vote. A handshake and a login take longer than a round
-    /// of an election, so with them a vote uses the connection that is open already.
+    /// On a secured listener, votes reuse the shared connection. openraft creates a `Network` for each vote, and a TLS
+    /// handshake and authentication take longer than an election round.
     fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
         if !matches!(self.peers.security, Security::Plaintext) {
             let address = self.address_book.address_of(&self.node);
@@ -139,8 +142,8 @@ impl Network {
         self.client()
     }
 
-    /// Notes what the member has acknowledged. openraft asserts that a member never loses such an
-    /// entry, and would not send it again in the same term. The leader therefore starts a new term.
+    /// Notes what the member has acknowledged. openraft asserts that a member never loses such an entry, and would not
+    /// send it again in the same term. If the member has lost one, the leader therefore starts a new term.
     fn track_progress(
         &self,
         rpc: &AppendEntriesRequest<TypeConfig>,
@@ -172,8 +175,8 @@ impl Network {
     }
 }
 
-/// Waits for an answer until the deadline. If a member is down, returns `Unreachable`, after which
-/// Raft pauses. Other failures have already taken some time.
+/// Waits for a response until the deadline. If the member is down, returns `Unreachable`, so that Raft backs off. A
+/// timeout needs no backoff, because time has already passed.
 async fn respond<T, E: std::error::Error>(
     call: impl Future<Output = Result<Response<T>, Status>>,
     option: &RPCOption,

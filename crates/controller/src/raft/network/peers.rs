@@ -9,7 +9,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
-/// How long a new connection is watched before its other end counts as alive.
+/// How long a new connection must stay open before the peer is considered alive.
 const WATCHED: Duration = Duration::from_millis(50);
 /// The size limit of a message between controllers: entries of 256 KiB or a part of a snapshot,
 /// with some overhead.
@@ -32,7 +32,7 @@ pub(in crate::raft) struct Peers {
     channels: Mutex<HashMap<String, Channel>>,
 }
 
-/// The most connections. Older ones are closed beyond that.
+/// The limit for cached channels. When it is reached, the cache is cleared.
 const MAX_CHANNELS: usize = 64;
 
 impl Peers {
@@ -63,14 +63,14 @@ impl Peers {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dial {
     Connected,
-    /// Refused, unreachable or unknown.
+    /// The connection was refused or closed immediately, or the host is unreachable or unknown.
     Rejected,
-    /// Nothing came back in time.
+    /// The connection attempt timed out.
     NoResponse,
 }
 
-/// Connects to an address to check whether its process is alive. There is no handshake and no login,
-/// because a node that refuses them is alive.
+/// Connects to an address to check whether its process is alive. Skips TLS and authentication, because a node that
+/// rejects them is alive, too.
 ///
 /// For a process that is being killed, the kernel still accepts connections until the listener is
 /// closed, and then resets them. So a new connection is watched for a moment.
@@ -118,7 +118,7 @@ mod tests {
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Rejected);
     }
 
-    /// Otherwise a controller with many connections would be deposed.
+    /// A controller at its connection limit must not be taken for dead and deposed.
     #[tokio::test]
     async fn a_controller_that_rejects_further_connections_is_alive() {
         let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();

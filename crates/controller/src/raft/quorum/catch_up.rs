@@ -26,8 +26,8 @@ impl CatchUp {
         }
     }
 
-    /// The target that a leader's request implies. A leader knows the commit index only after it has
-    /// committed an entry of its own term.
+    /// The catch-up target that a leader's request implies. A leader knows the commit index only after it has committed
+    /// an entry of its own term.
     pub fn target_of(request: &AppendEntriesRequest<TypeConfig>) -> Option<u64> {
         let committed = request.leader_commit.filter(|id| id.leader_id.term == request.vote.leader_id.term)?;
         // After a restart, the commit index that the leader has stored may be behind its log.
@@ -45,7 +45,8 @@ impl CatchUp {
 impl Quorum {
     /// Runs until this controller has caught up.
     pub async fn track_catch_up(self: Arc<Quorum>) {
-        let (catch_up, mut metrics) = (&self.catch_up, self.metrics());
+        let catch_up = &self.catch_up;
+        let mut metrics = self.metrics();
         loop {
             metrics.mark_unchanged();
             if self.state().leads_in_term.is_some() {
@@ -74,8 +75,7 @@ impl Quorum {
         let _ = self.catch_up.is_complete.subscribe().wait_for(|is_complete| *is_complete).await;
     }
 
-    /// The image for authorization. It is empty, and so grants nothing, until this controller has
-    /// caught up.
+    /// The image for authorization. The image is empty, and so grants nothing, until this controller has caught up.
     pub fn current_image(&self) -> MetadataImage {
         if self.is_caught_up() { self.feed.image() } else { MetadataImage::default() }
     }

@@ -19,23 +19,23 @@ pub(in crate::raft) const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 /// Another controller, as it describes itself.
 #[derive(Debug, Clone)]
 pub(in crate::raft) struct Description {
-    /// The address at which it answered.
+    /// The address at which the controller responded.
     pub address: String,
     pub raft_id: RaftId,
     pub node: QuorumNode,
-    /// Whether its metadata log is empty.
+    /// Whether the controller's metadata log is empty.
     pub pristine: bool,
-    /// Whether its log is empty although it was in a cluster before.
+    /// Whether the controller's log is empty although it was in a cluster before.
     pub lost_log: bool,
-    /// The cluster that it belongs to, or has promised to help form.
+    /// The cluster that the controller belongs to, or has promised to help form.
     pub cluster_id: Option<String>,
-    /// The leader, as far as it knows.
+    /// The leader that the controller knows of.
     pub leader: Option<(RaftId, QuorumNode)>,
-    /// Its `controller.quorum.voters`, or its initial controllers while its log is empty.
+    /// The controller's `controller.quorum.voters`, or its initial controllers while its log is empty.
     pub listed: BTreeSet<BrokerId>,
-    /// Empty if its release reports none.
+    /// The supported features. Empty if the controller's release does not report them.
     pub features: Vec<FeatureRange>,
-    /// Empty if its release reports none.
+    /// The state of the controller's log. Empty if its release does not report it.
     pub log: LogReport,
 }
 
@@ -74,20 +74,19 @@ impl Description {
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    /// Whether it belongs to a cluster that has been formed.
+    /// Whether the controller belongs to a cluster that has been formed.
     pub fn is_member(&self) -> bool {
         !self.pristine && self.cluster_id.is_some()
     }
 }
 
 impl Quorum {
-    /// Asks the controllers at these addresses to describe themselves. Returns those that answer in
-    /// time.
+    /// Asks the controllers at these addresses to describe themselves. Returns those that respond in time.
     pub(in crate::raft) async fn describe(&self, addresses: impl IntoIterator<Item = String>) -> Vec<Description> {
         Description::collect(&self.peers, addresses, None, ASK_TIMEOUT).await
     }
 
-    /// Asks all members, including this one. Returns those that answer in time.
+    /// Asks all members, including this one, to describe themselves. Returns those that respond in time.
     pub(in crate::raft) async fn describe_members(&self, metrics: &Metrics) -> Vec<Description> {
         let nodes = metrics.membership_config.membership().nodes();
         let addresses: BTreeSet<String> = nodes.map(|(_, node)| self.address_book.address_of(node)).collect();

@@ -12,12 +12,11 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Quorum;
 use crate::raft::types::pace;
 
-/// The pause after the first measurement, and the longest one. It doubles each time.
+/// The initial and the maximum pause between measurements. The pause doubles each time.
 const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
 /// The longest round trip between controllers that is supported.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
-/// How many round trips are kept per controller. The fastest counts, because a busy machine delays
-/// some.
+/// How many round-trip times are kept per controller. The minimum is used, because a busy machine inflates some.
 const KEPT: usize = 4;
 
 /// The round trips to the other controllers by address.
@@ -25,7 +24,7 @@ const KEPT: usize = 4;
 pub(super) struct Distances(BTreeMap<String, VecDeque<Duration>>);
 
 impl Distances {
-    /// Adds a measurement. A controller that does not answer several times is forgotten.
+    /// Adds a measurement. A controller that does not respond several times is forgotten.
     fn note(&mut self, address: &str, round_trip: Option<Duration>) {
         let recent = self.0.entry(address.to_owned()).or_default();
         recent.extend(round_trip);
@@ -34,7 +33,7 @@ impl Distances {
         }
     }
 
-    /// The longest of the round trips.
+    /// The round-trip time to the farthest controller.
     fn farthest(&self) -> Duration {
         self.0.values().filter_map(|recent| recent.iter().min()).max().copied().unwrap_or_default()
     }

@@ -33,9 +33,8 @@ use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
 /// How long members may take to report the length of their logs.
 const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
-/// The pause before the member with the best log repeats its election. It doubles each time, so
-/// that an election does not overtake the two flushes that its predecessor's votes need on a slow
-/// disk.
+/// The initial backoff before the member with the best log repeats its election. The backoff doubles each time, so that
+/// on a slow disk a new election does not cancel the previous one, whose votes need two flushes.
 const REPEAT: Duration = Duration::from_millis(12);
 /// How long the other members wait for the best one before they compare logs again.
 const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
@@ -54,11 +53,11 @@ const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 /// The role of a surviving member while the leader is replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
-    /// Its log is the best: it calls elections until it leads.
+    /// This member has the best log, and starts elections until it leads.
     Lead,
     /// Another member's log is better.
     Wait,
-    /// It has no vote, or too few members answer.
+    /// This member is not a voter, or no majority responds.
     Watch,
 }
 
@@ -66,7 +65,8 @@ impl Quorum {
     /// Watches the current leader until Raft stops.
     pub async fn watch_leaders(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
-        let (mut watched, mut handover_at) = (None, Instant::now());
+        let mut watched = None;
+        let mut handover_at = Instant::now();
         loop {
             let leader = self.other_leader(&metrics.borrow_and_update());
             let alive = match leader {
@@ -101,7 +101,7 @@ impl Quorum {
             () = self.handover_is_due(node, *handover_at) => false,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
-        // If the leader lost its disk, a new member answers at its address.
+        // If the leader lost its disk, a new member responds at its address.
         let is_gone = is_other_member && *watched == Some(leader);
         if is_gone || self.is_dead_everywhere(node).await {
             tracing::info!(
@@ -145,8 +145,8 @@ impl Quorum {
         true
     }
 
-    /// Returns when the stream to the leader has ended or could not be opened. Returns true if
-    /// another member answers at the leader's address.
+    /// Returns when the stream to the leader has ended or could not be opened. Returns true if another member responds
+    /// at the leader's address.
     async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
         let address = self.address_book.address_of(node);
         let Ok(mut client) = self.peers.client(&address) else { return false };
@@ -244,7 +244,8 @@ impl Quorum {
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let deadline = Instant::now() + round_timeout;
         loop {
-            let (term, called) = (self.metrics().borrow().current_term, Instant::now());
+            let term = self.metrics().borrow().current_term;
+            let called = Instant::now();
             self.elect_unless_replaced(dead).await;
             let mut metrics = self.metrics();
             let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
@@ -257,7 +258,8 @@ impl Quorum {
         }
     }
 
-    /// Asks Raft itself, because its metrics show a new leader only after that leader's vote is flushed.
+    /// Starts an election unless there is a new leader. Reads Raft's state directly, because the metrics show a new
+    /// leader only after that leader's vote is flushed.
     async fn elect_unless_replaced(&self, dead: RaftId) {
         let vote = self.raft.with_raft_state(|state| *state.vote_ref()).await;
         let is_replaced = vote.is_ok_and(|vote| vote.committed && vote.leader_id.node_id != dead);
@@ -266,14 +268,14 @@ impl Quorum {
         }
     }
 
-    /// Whether another member leads within the time.
+    /// Waits up to `limit` for a leader other than `dead`, and returns whether there is one.
     async fn is_replaced(&self, dead: RaftId, limit: Duration) -> bool {
         let mut metrics = self.metrics();
         let replaced = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != dead));
         matches!(timeout(limit, replaced).await, Ok(Ok(_)))
     }
 
-    /// The log positions of the other voters that answer in time.
+    /// The log positions of the other voters that respond in time.
     pub(super) async fn positions(
         &self,
         dead: Option<RaftId>,
@@ -320,8 +322,8 @@ impl Quorum {
         }
     }
 
-    /// Calls an election at once if this controller loses its leadership and no other leader is
-    /// known. Raft would wait for a full timeout, and on a demoted node it should.
+    /// Starts an election immediately if this controller loses its leadership and knows no other leader, instead of
+    /// waiting for Raft's election timeout. A demoted node does wait, so that another node wins.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut led = false;

@@ -47,7 +47,7 @@ impl From<&pb::LogReport> for LogReport {
 }
 
 impl LogReport {
-    /// False for a member of release 0.2.0.
+    /// Whether the member has reported its log. Release 0.2.0 does not.
     pub fn is_known(&self) -> bool {
         self.process_id != 0
     }
@@ -82,7 +82,8 @@ impl Quorum {
     /// The checkpoint of the last applied entry.
     fn checkpoint(&self) -> io::Result<Option<pb::Checkpoint>> {
         let Some(applied) = self.metrics().borrow().last_applied else { return Ok(None) };
-        let (log_id, mut cached) = (Some(log_id_to_pb(&applied)), self.last_checkpoint.lock());
+        let log_id = Some(log_id_to_pb(&applied));
+        let mut cached = self.last_checkpoint.lock();
         if cached.is_none_or(|cached| cached.log_id != log_id) {
             let stored = self.log.checkpoint(applied.index)?.filter(|stored| stored.log_id == log_id);
             *cached = stored.or(Some(pb::Checkpoint { log_id, checksum: None }));

@@ -7,7 +7,7 @@ use super::{Quorum, QuorumState};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftMeasures {
     pub term: u64,
-    /// The index of its last entry.
+    /// The index of the last log entry.
     pub last_index: u64,
     pub committed_index: u64,
     pub applied_index: u64,
@@ -25,7 +25,7 @@ impl Quorum {
         }
     }
 
-    /// `None` if Raft has stopped. Waits until Raft has time to answer.
+    /// `None` if Raft has stopped. Waits until Raft has time to respond.
     pub async fn measure(&self) -> Option<RaftMeasures> {
         let committed = self.raft.with_raft_state(|state| state.committed.map(|id| id.index)).await.ok()?;
         let metrics = self.metrics().borrow().clone();

@@ -77,7 +77,7 @@ pub(crate) struct Quorum {
     process_id: u64,
     pub authorizer: Authorizer,
     pub(super) initial_users: ScramUsers,
-    /// Leaders that this controller has elected although they may lack committed records.
+    /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
     pub(super) changing_voters: tokio::sync::Mutex<()>,
@@ -90,31 +90,31 @@ pub(crate) struct Quorum {
     slow_voters: SlowVoters,
     /// The vote of the newest leader that has sent a request to this controller.
     announced_leader: watch::Sender<Option<Vote>>,
-    /// Why this controller stops for good.
+    /// The fatal error that stops this controller.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the store is stuck.
     stalled: watch::Sender<bool>,
-    /// If no majority has answered a leader for this long, it may have been replaced without
-    /// knowing. Measured on openraft's clock.
+    /// If no majority has responded to a leader for this long, the leader may have been replaced without knowing.
+    /// Measured on openraft's clock.
     quorum_silence: Duration,
     /// The newest term in which this controller leads, and since when.
     leads_since: Mutex<(u64, Instant)>,
-    /// Leaders seen since the start, each once a term.
+    /// The number of leaders seen since startup, counting each once per term.
     elections: Counter,
 }
 
 /// The outcome of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proposal {
-    /// It was committed and applied.
+    /// The entry was committed and applied.
     Applied {
         outcome: EntryOutcome,
-        /// The image version after it.
+        /// The image version after the entry.
         version: u64,
     },
-    /// It is not in the log and never will be.
+    /// The entry is not in the log and never will be.
     Rejected,
-    /// It may or may not be committed.
+    /// The entry may or may not be committed.
     Unknown,
 }
 
@@ -122,13 +122,13 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     let config = Config {
         cluster_name: "raftsman".to_owned(),
         heartbeat_interval: timings.heartbeat_ms,
-        // `send_heartbeats` sends them, because openraft's clock may be slowed down.
+        // `send_heartbeats` sends the heartbeats, because openraft's clock may be slowed down.
         enable_heartbeat: false,
-        // `verification` enables them.
+        // `verification` enables elections once the metadata directory is verified.
         enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
         election_timeout_max: timings.election_timeout_max_ms,
-        // The last part of a snapshot is answered after it has been installed and flushed.
+        // A follower responds to the last chunk only after it has installed and flushed the snapshot.
         install_snapshot_timeout: 10_000,
         snapshot_max_chunk_size: 256 << 10,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timings.snapshot_after_entries),
@@ -143,7 +143,7 @@ impl Quorum {
     /// Starts Raft on the caller's runtime.
     ///
     /// # Errors
-    /// The times contradict each other, or the store cannot be read.
+    /// The timeouts are inconsistent, or the store cannot be read.
     pub async fn start(config: &ControllerConfig, storage: Storage) -> Result<Arc<Quorum>, String> {
         let raft_config = raft_config(&config.raft)?;
         let identity = Arc::new(storage.identity);
@@ -161,15 +161,15 @@ impl Quorum {
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         if let Some(vote) = vote.filter(|vote| vote.committed) {
-            // openraft would let a former leader resume its term, although its log may have been rolled
-            // back. A former follower would reject candidates for the length of a lease.
+            // Mark the vote as uncommitted. Otherwise openraft would let a former leader resume its term, although its
+            // log may have been rolled back. A former follower would reject candidates for the length of a lease.
             log.save_vote(&Vote { committed: false, ..vote }).await.map_err(|e| format!("Raft cannot start: {e}"))?;
         }
         let is_new = identity.binding().is_none();
         let raft = Raft::new(identity.raft_id(), Arc::new(raft_config), network, storage.log, storage.state_machine)
             .await
             .map_err(|e| format!("Raft cannot start: {e}"))?;
-        // Raft has published its first metrics when it responds.
+        // Wait for a response from Raft, which has published its first metrics by then.
         raft.is_initialized().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         raft.runtime_config().elect(is_new);
         Ok(Arc::new(Quorum {
@@ -195,8 +195,7 @@ impl Quorum {
             announced_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
-            // Twice the time in which the other controllers call no election, so that one slow disk
-            // does not end a leadership.
+            // Twice the election timeout, so that one slow disk does not end a leadership.
             quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
             unclean_elections: Counter::default(),
             leads_since: Mutex::new((0, Instant::now())),
@@ -227,12 +226,12 @@ impl Quorum {
         &self.feed
     }
 
-    /// Contains the reason once this controller has stopped for good.
+    /// Contains the reason once this controller has stopped with a fatal error.
     pub fn watch_failure(&self) -> watch::Receiver<Option<String>> {
         self.failure.subscribe()
     }
 
-    /// Stops this controller for good. The first reason is kept.
+    /// Stops this controller with a fatal error. The first reason is kept.
     pub fn fail(&self, reason: String) {
         self.failure.send_if_modified(|failure| {
             let first = failure.is_none();
@@ -306,7 +305,7 @@ impl Quorum {
                 ),
                 (true, false) => tracing::info!("the metadata store's disk responds again"),
             }
-            // No flush can exceed the limit before then.
+            // Sleep until the earliest time at which a flush could exceed the limit.
             tokio::time::sleep(self.quorum_silence.saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
         }
     }

@@ -28,7 +28,7 @@ pub(in crate::raft) enum Participation {
 }
 
 impl Participation {
-    /// Whether this controller may vote for a candidate, or for itself, with a log that ends there.
+    /// Whether this controller may vote for a candidate, or for itself, with a log that ends at `candidate`.
     pub fn supports(self, candidate: Option<LogId>) -> bool {
         match self {
             Participation::Full => true,
@@ -38,7 +38,7 @@ impl Participation {
     }
 }
 
-/// Why this controller has to stop, with the controller that shows it.
+/// Why this controller has to stop, with the controller whose response proves the conflict.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Conflict<'a> {
     /// Another process runs with this controller's Raft id.
@@ -54,15 +54,22 @@ pub(super) struct Own<'a> {
     pub raft_id: RaftId,
     pub node_id: BrokerId,
     pub cluster_id: Option<&'a str>,
-    /// The address that it advertises.
+    /// The address that this controller advertises.
     pub address: &'a str,
     pub log: LogReport,
     pub membership: Membership,
-    /// Whether it leads, or has just heard from a leader.
+    /// Whether this controller leads, or has just heard from a leader.
     pub has_leader: bool,
     /// Whether the voters that do not respond have had time to start.
     pub has_waited: bool,
     pub participation: Participation,
+}
+
+fn claims_leadership(peer: &Description) -> bool {
+    if peer.log.is_known() {
+        return peer.log.leads;
+    }
+    peer.leader.as_ref().is_some_and(|(id, _)| *id == peer.raft_id)
 }
 
 impl Own<'_> {
@@ -72,7 +79,7 @@ impl Own<'_> {
             .iter()
             .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
             .partition(|response| response.raft_id == self.raft_id);
-        // The process that is established, and that the other members can reach, keeps running.
+        // Of two processes with one Raft id, the one that is verified and that the others can reach keeps running.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
                 && (self.participation == Participation::Unverified || other.address == self.address)
@@ -83,7 +90,9 @@ impl Own<'_> {
         let has_dropped_this = |peer: &&&Description| {
             peer.log.reformed_at_ms > self.log.reformed_at_ms && !peer.log.has_member(self.raft_id)
         };
-        if let Some(survivor) = peers.iter().find(has_dropped_this).filter(|_| self.log.last_log_id.is_some()) {
+        if self.log.last_log_id.is_some()
+            && let Some(survivor) = peers.iter().find(has_dropped_this)
+        {
             return Err(Conflict::Reformed(survivor));
         }
         peers.retain(|peer| peer.log.reformed_at_ms >= self.log.reformed_at_ms || self.log.has_member(peer.raft_id));
@@ -94,7 +103,10 @@ impl Own<'_> {
             is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
         };
-        diverged.iter().find(prevails).map_or(Ok(peers), |other| Err(Conflict::Diverged(other)))
+        if let Some(other) = diverged.iter().find(prevails) {
+            return Err(Conflict::Diverged(other));
+        }
+        Ok(peers)
     }
 
     /// The newest entry that this controller is known to have had.
@@ -119,19 +131,24 @@ impl Own<'_> {
             let all_respond = self.all_respond(newest, &known);
             return Participation::Outdated { newest: newest.last_log_id.filter(|_| all_respond) };
         }
-        // An election would only depose a leader that is about to contact this controller.
-        let leads = |peer: &&Description| match peer.log.is_known() {
-            true => peer.log.leads,
-            false => peer.leader.as_ref().is_some_and(|(id, _)| *id == peer.raft_id),
-        };
-        // A voter that is about to start may be the only one that knows of a rollback.
-        let all_respond = self.all_respond(&self.log, peers);
-        let may_elect = self.has_majority(peers) && (all_respond || self.has_waited) && !peers.iter().any(leads);
         let is_voter = self.log.voters.contains(&self.raft_id);
-        match self.participation == Participation::Unverified && is_voter && !self.has_leader && !may_elect {
-            true => Participation::Unverified,
-            false => Participation::Full,
+        if self.participation != Participation::Unverified || !is_voter || self.has_leader {
+            return Participation::Full;
         }
+        if self.may_start_election(peers) { Participation::Full } else { Participation::Unverified }
+    }
+
+    /// Whether an unverified voter without a leader has heard enough from its peers to start an election.
+    fn may_start_election(&self, peers: &[&Description]) -> bool {
+        if !self.has_majority(peers) {
+            return false;
+        }
+        // An election would only depose a leader that is about to contact this controller.
+        if peers.iter().any(|peer| claims_leadership(peer)) {
+            return false;
+        }
+        // A voter that is about to start may be the only one that knows of a rollback.
+        self.has_waited || self.all_respond(&self.log, peers)
     }
 
     /// Whether this controller and its peers can elect a leader.
@@ -139,8 +156,8 @@ impl Own<'_> {
         is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
     }
 
-    /// Whether the node of each voter in `log` responds. It may do so under a new id that `log` has as
-    /// a member: the leader that added that id had all committed entries of the old one.
+    /// Whether the node of each voter in `log` responds. A node may respond under a new id that `log` has as a member:
+    /// the leader that added that id had all committed entries of the old one.
     fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
         let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
         log.voters.iter().all(|voter| {

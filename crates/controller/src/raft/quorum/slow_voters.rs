@@ -1,7 +1,7 @@
 //! Keeps the quorum working while its majority depends on a voter with a slow disk.
 //!
-//! A voter responds to a vote or an append only after a flush. Raft's timeouts therefore grow with the
-//! flush time of the fastest majority. A slow voter that the majority can spare changes nothing.
+//! A voter responds to a vote or an append only after a flush. Raft's timeouts therefore grow with the flush time of
+//! the fastest majority. A slow voter that the majority does not need changes nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use raftsman_rpc::raft as pb;
 use super::Quorum;
 use crate::raft::types::{Metrics, RaftId, Vote};
 
-/// A disk that takes longer counts as stalled, and no timeout is extended for it.
+/// A disk whose flush takes longer than this is considered stalled, and no timeout is extended for it.
 const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
 /// The pause between measurements, and how long a voter may take to respond to one.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(200);
@@ -43,7 +43,7 @@ impl Quorum {
         let flush_times = others.chain([(metrics.id, self.log.expected_flush_time())]).collect();
         let voter_sets = metrics.membership_config.membership().get_joint_config();
         let time = voter_sets.iter().filter_map(|voters| flush_time_of_majority(voters, &flush_times)).max();
-        // The usual timeouts allow for shorter flushes.
+        // The configured timeouts already cover flushes shorter than half a heartbeat interval.
         let time = time.filter(|time| *time >= self.heartbeat_interval() / 2);
         *self.slow_voters.majority_flush_time.lock() = time.unwrap_or_default();
         self.update_pace();

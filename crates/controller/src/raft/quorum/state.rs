@@ -16,8 +16,7 @@ use crate::raft::types::{Metrics, QuorumNode, RaftId, Vote};
 /// The quorum as this controller sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct QuorumState {
-    /// The term in which this controller leads. `None` if it does not, or if no majority answers
-    /// it.
+    /// The term in which this controller leads. `None` if it does not, or if no majority responds.
     pub leads_in_term: Option<u64>,
     /// The leader, if known.
     pub leader: Option<QuorumNode>,
@@ -31,8 +30,7 @@ pub(crate) struct Member {
     pub node: QuorumNode,
     pub address: String,
     pub is_voter: bool,
-    /// The end of its log as far as known. Only the leader knows that of other members; otherwise
-    /// 0.
+    /// The member's last log index, or 0 if unknown. Only the leader knows the index of other members.
     pub last_log_index: u64,
 }
 
@@ -53,7 +51,8 @@ impl Quorum {
         let receiver = sender.subscribe();
         let quorum = self.clone();
         tokio::spawn(boxed(async move {
-            let (mut metrics, mut stalled) = (quorum.metrics(), quorum.watch_stalls());
+            let mut metrics = quorum.metrics();
+            let mut stalled = quorum.watch_stalls();
             let mut announced_leader = quorum.announced_leader.subscribe();
             let mut last_leader = None;
             loop {
@@ -98,12 +97,11 @@ impl Quorum {
                 last_log_index: self.known_log_index(*id, &metrics),
             })
             .collect();
-        // A leader that is cut off from the majority stays leader for Raft until it hears of
-        // another one. It can decide nothing, but would still answer heartbeats. Brokers on its
-        // side would then continue to lead partitions that have new leaders on the other side.
+        // Raft keeps a leader that is partitioned from the majority until it hears of a successor. That leader can
+        // commit nothing, but would still respond to heartbeats. Brokers on its side would then continue to lead
+        // partitions that have new leaders on the other side.
         let is_cut_off = metrics.state == ServerState::Leader && self.is_silent(&metrics);
-        // Raft is blocked while its store is. What it reports may be outdated, for example that it
-        // leads.
+        // Raft is blocked while its store is stalled, so its metrics, including the leadership, may be stale.
         let is_out = is_cut_off || *self.stalled.borrow();
         // With a slow disk, the metrics show a new leader only seconds later. Meanwhile the brokers
         // would send their heartbeats here, and the new leader would fence them all.
@@ -119,13 +117,13 @@ impl Quorum {
         }
     }
 
-    /// When a member last answered and last had the whole log. Only the leader knows that.
+    /// When a member last responded and last had the whole log. Only the leader knows that.
     pub fn contact(&self, member: &Member) -> Contact {
         self.contacts.of(member.raft_id)
     }
 
-    /// Whether no majority has answered this leader for too long. A leader that was just elected
-    /// has not asked anything yet.
+    /// Whether no majority has responded to this leader for too long. Before the first response, the time is measured
+    /// from the start of the leadership.
     fn is_silent(&self, metrics: &Metrics) -> bool {
         if let Some(ms) = metrics.millis_since_quorum_ack {
             return u128::from(ms) > self.quorum_silence.as_millis();

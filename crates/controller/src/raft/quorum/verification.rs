@@ -35,7 +35,7 @@ pub(in crate::raft) struct Verification {
     leader_heard: parking_lot::Mutex<Option<Instant>>,
     /// When a majority first responded.
     majority_since: OnceLock<Instant>,
-    /// Whether the leader's `controller.quorum.voters` lacks this node, so that it will not promote it.
+    /// Whether the leader's `controller.quorum.voters` lacks this node, so that the leader will not promote it.
     is_unlisted: AtomicBool,
     /// Running former members of this re-formed quorum.
     pub former_members: parking_lot::Mutex<Vec<Description>>,
@@ -78,8 +78,7 @@ impl Quorum {
         heard.is_some_and(|at| at.elapsed() < real(self.quorum_silence)) || self.state().leads_in_term.is_some()
     }
 
-    /// Why this controller does not vote although the quorum counts on it. `None` for an observer that
-    /// has caught up.
+    /// Why this controller does not vote although it should be a voter. `None` for an observer that has caught up.
     pub fn why_not_voting(&self) -> Option<&'static str> {
         let stored = self.metrics().borrow().membership_config.clone();
         let is_listed = self.address_book.listed().contains_key(&self.node_id())
@@ -173,7 +172,8 @@ impl Quorum {
     /// The configured controllers, the voters and this controller. Empty for a cluster of one.
     fn addresses_to_verify(&self) -> BTreeSet<String> {
         let stored = self.metrics().borrow().membership_config.clone();
-        let (membership, own) = (stored.membership(), self.address_book.own());
+        let membership = stored.membership();
+        let own = self.address_book.own();
         let mut addresses: BTreeSet<String> = self.address_book.seeds().into_iter().collect();
         if membership.nodes().count() > 1 {
             let ids = membership.voter_ids().chain([self.identity.raft_id()]);
@@ -194,7 +194,8 @@ impl Quorum {
 
     async fn try_verify(&self) -> io::Result<Vec<Description>> {
         let responses = self.describe_and_compare(self.addresses_to_verify()).await?;
-        let (binding, node) = (self.identity.binding(), self.address_book.own());
+        let binding = self.identity.binding();
+        let node = self.address_book.own();
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let own = Own {
             raft_id: self.identity.raft_id(),
@@ -222,8 +223,10 @@ impl Quorum {
             self.verification.majority_since.get_or_init(Instant::now);
         }
         self.acknowledgements.note(own.raft_id, own.acknowledged(&peers));
-        for peer in peers.iter().filter(|_| !own.has_leader) {
-            self.address_book.note_reported(own.membership.get_node(&peer.raft_id), &peer.node);
+        if !own.has_leader {
+            for peer in &peers {
+                self.address_book.note_reported(own.membership.get_node(&peer.raft_id), &peer.node);
+            }
         }
         let could_campaign = self.may_campaign();
         self.set_participation(own.decide(&peers));
@@ -265,15 +268,18 @@ impl Quorum {
         if metrics.last_applied.is_some_and(|committed| log_ids.iter().any(|id| contradict(*id, committed))) {
             return Err(self.stop_diverged("the active controller"));
         }
-        acknowledged.into_iter().for_each(|(member, log_id)| self.acknowledgements.note(member, Some(log_id)));
-        let lost = |log_id: &LogId| metrics.last_applied < Some(*log_id) && self.log_end() < Some(*log_id);
-        let lost = self.acknowledgements.of(metrics.id).filter(lost);
+        for (member, log_id) in acknowledged {
+            self.acknowledgements.note(member, Some(log_id));
+        }
+        let is_lost = |log_id: &LogId| metrics.last_applied < Some(*log_id) && self.log_end() < Some(*log_id);
+        let lost = self.acknowledgements.of(metrics.id).filter(is_lost);
         self.set_participation(match (lost, self.participation()) {
             (None, _) => Participation::Full,
             (Some(_), outdated @ Participation::Outdated { .. }) => outdated,
             (Some(_), _) => Participation::Outdated { newest: None },
         });
-        // This controller may also have forgotten that it voted for that leader's successor.
+        // A controller that has lost entries may also have forgotten its vote for this leader's successor, so it forces
+        // a new election.
         if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
             return Ok(Some(vote_after(lost.leader_id.term)));
         }
@@ -293,7 +299,7 @@ impl Quorum {
         if let Some(failure) = self.watch_failure().borrow().clone() {
             return Err(failure);
         }
-        // A controller that reaches no majority may still be reached by one.
+        // An unverified controller may vote: a candidate may have a majority that this controller cannot reach.
         let participation = self.participation();
         if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
             return Err("this controller abstains until it has caught up".to_owned());
@@ -303,7 +309,8 @@ impl Quorum {
         if leader_of(request.last_log_id) <= leader_of(self.log_end()) {
             return Ok(());
         }
-        let (stored, candidate) = (self.metrics().borrow().membership_config.clone(), request.vote.leader_id.node_id);
+        let stored = self.metrics().borrow().membership_config.clone();
+        let candidate = request.vote.leader_id.node_id;
         let addresses = self.all_addresses_of(stored.membership().get_node(&candidate));
         let responses = self.describe_and_compare(addresses).await.map_err(|e| e.to_string())?;
         match responses.iter().any(|it| it.raft_id == candidate && it.log.comparison != Comparison::Compatible) {

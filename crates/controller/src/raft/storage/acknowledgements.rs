@@ -43,7 +43,7 @@ impl Acknowledgements {
         acknowledged_to_pb(&self.by_member.lock())
     }
 
-    /// Has no effect if a later entry is known.
+    /// Records that the member has acknowledged `log_id`, unless a later entry is already recorded.
     pub fn note(&self, member: RaftId, log_id: Option<LogId>) {
         let mut by_member = self.by_member.lock();
         if let Some(log_id) = log_id.filter(|log_id| by_member.get(&member) < Some(log_id)) {

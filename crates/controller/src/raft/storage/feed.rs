@@ -6,8 +6,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_rpc::metadata::Batch;
 use tokio::sync::watch;
 
-/// The size of recent entries that are kept for watchers that are slightly behind. Others get a
-/// snapshot.
+/// The size limit of the recent entries that are kept for lagging watchers. Watchers further behind get a snapshot.
 const MAX_TAIL_BYTES: usize = 2 << 20;
 const MAX_TAIL_BATCHES: usize = 4096;
 
@@ -33,7 +32,7 @@ struct FeedState {
 #[derive(Debug)]
 pub(crate) enum FeedRead {
     UpToDate,
-    /// These batches, in order.
+    /// The batches that the watcher lacks, in order.
     Batches(Vec<Arc<Batch>>),
     /// The whole image, because the watcher's version is too old.
     Snapshot(Box<MetadataImage>),
@@ -46,12 +45,12 @@ impl Default for MetadataFeed {
 }
 
 impl MetadataFeed {
-    /// The last applied image. Cloning it costs nothing.
+    /// The last applied image. Cloning it is cheap.
     pub fn image(&self) -> MetadataImage {
         self.state.lock().image.clone()
     }
 
-    /// Changes when the image does.
+    /// Subscribes to the image's version.
     pub fn watch_version(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }

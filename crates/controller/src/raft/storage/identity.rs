@@ -189,7 +189,7 @@ impl Identity {
             }
             next
         };
-        // The answer has to be on the disk before it is sent, even if another call wrote it.
+        // The binding must be durable before it is returned, even if a concurrent call wrote it.
         self.commit.flushed().await?;
         Ok(changed.or_else(|| self.binding()))
     }

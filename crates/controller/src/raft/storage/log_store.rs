@@ -60,7 +60,7 @@ fn parse_log_key(key: &[u8]) -> io::Result<(u64, u16)> {
     Ok((u64::from_be_bytes(*index), u16::from_be_bytes(chunk)))
 }
 
-/// An entry of which not all chunks have been read.
+/// A log entry that is being reassembled from its chunks.
 struct Partial {
     index: u64,
     term: u64,
@@ -75,7 +75,8 @@ impl Partial {
         if chunk != self.next || (chunk > 0 && (read.term, read.count) != (self.term, self.count)) {
             return Err(corrupt(format_args!("the parts of entry {} are inconsistent", self.index)));
         }
-        (self.term, self.count) = (read.term, read.count);
+        self.term = read.term;
+        self.count = read.count;
         self.next += 1;
         self.bytes.extend_from_slice(read.piece);
         Ok(())
@@ -261,7 +262,7 @@ impl LogStore {
         self.commit.expected_flush_time()
     }
 
-    /// Raft receives no messages during a flush, so its clock stands still. Otherwise a voter with a
+    /// Flushes with Raft's clock paused, because Raft receives no messages during a flush. Otherwise a voter with a
     /// slow disk would start another election after storing each vote.
     async fn flush(&self) -> io::Result<()> {
         let _pause = Pause::begin();
@@ -326,8 +327,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(read().map_err(|e| StorageIOError::read_vote(&e))?)
     }
 
-    /// Not flushed. After a power cut an older value only means that Raft learns again what is
-    /// committed.
+    /// The commit index is not flushed. If a power failure leaves an older value, Raft learns the index again.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         let write = match &committed {
             Some(log_id) => Self::put(COMMITTED, &log_id_to_pb(log_id)),

@@ -40,7 +40,7 @@ use snapshot_file::SnapshotDirectory;
 use state_machine::StateMachine;
 use store_upgrade::open_store;
 
-/// The folders that a controller has in its metadata directory. Without the first it has no metadata.
+/// The subdirectories of the metadata directory. Without the first, the store, a controller has no metadata.
 pub const METADATA_DIRECTORIES: [&str; 2] = [STORE, SNAPSHOTS];
 const STORE: &str = "store";
 const SNAPSHOTS: &str = "snapshots";
@@ -50,7 +50,7 @@ const SNAPSHOTS: &str = "snapshots";
 pub(crate) enum OpenError {
     #[error("{reason}\n{}", what_to_do(path))]
     Unusable { path: std::path::PathBuf, reason: io::Error },
-    /// The remedy depends on whether there are other controllers.
+    /// The message has no remedy, because the remedy depends on whether there are other controllers.
     #[error("{}: {reason}", path.display())]
     Corrupt { path: std::path::PathBuf, reason: io::Error },
     /// The process lacks a resource or a permission. That does not mean that the directory is corrupt.
@@ -63,10 +63,9 @@ pub(crate) enum OpenError {
         reason: io::Error,
         /// The resource that ran out.
         lacks: &'static str,
-        /// What to do about it.
         remedy: &'static str,
     },
-    /// It is intact but belongs to another node.
+    /// The directory is intact but belongs to another node.
     #[error("the metadata log in {path} cannot be used by this node: {reason}")]
     NotOurs { path: std::path::PathBuf, reason: IdentityError },
 }
@@ -128,7 +127,7 @@ impl Storage {
     ) -> Result<Storage, OpenError> {
         let unusable = |reason| OpenError::of(path, reason);
         std::fs::create_dir_all(path).map_err(unusable)?;
-        // sled creates its files with the usual mode, so the directory has to be closed first.
+        // sled creates its files with default permissions, so access to the directory is restricted first.
         restrict_to_owner(path);
         let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join(STORE)).map_err(unusable)?);
         check_values(&*store).map_err(unusable)?;

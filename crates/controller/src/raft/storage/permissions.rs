@@ -8,8 +8,8 @@ use std::path::Path;
 /// The bits of a mode that are for the group and for others.
 const NOT_OWNER: u32 = 0o077;
 
-/// Leaves a directory and everything in it to its owner, also what an earlier release created.
-/// Some volumes do not allow that, which is no reason not to start.
+/// Removes the permissions of group and others from a directory and everything in it, including files of earlier
+/// releases. A failure is only logged, because some volumes do not support the change.
 pub(super) fn restrict_to_owner(directory: &Path) {
     if let Err(error) = restrict(directory) {
         tracing::warn!(

@@ -14,7 +14,7 @@ use super::state_machine::StateMachine;
 use super::{SNAPSHOTS, STORE};
 use crate::raft::kv::{SledStore, unless_corrupt};
 
-/// Holds the salvaged snapshot until it is complete.
+/// The subdirectory that holds the salvaged snapshot until it is complete.
 const SALVAGED: &str = "salvaged";
 
 /// Moves the store and the snapshots into a new subdirectory, and returns its path.
@@ -25,7 +25,7 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
     }
     let kept = path.join(format!("corrupt-{number}"));
     fs::create_dir(&kept)?;
-    // The store is last: a new store must never meet the old snapshots.
+    // The store moves last, so that a crash cannot leave the old snapshots next to a new, empty store.
     for name in [SNAPSHOTS, STORE] {
         if path.join(name).try_exists()? {
             fs::rename(path.join(name), kept.join(name))?;
@@ -38,7 +38,8 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
 
 /// Opens the store. If that fails, opens a copy of its data file, from which sled rebuilds its other files.
 pub(super) fn open_what_is_left(store: &Path) -> io::Result<Option<SledStore>> {
-    let (opened, copy) = (unless_corrupt(SledStore::open_incomplete(store))?, store.join(SALVAGED));
+    let opened = unless_corrupt(SledStore::open_incomplete(store))?;
+    let copy = store.join(SALVAGED);
     if opened.is_some() || !store.join("db").try_exists()? {
         return Ok(opened);
     }
@@ -60,10 +61,13 @@ pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
     if salvaged.try_exists()? {
         fs::remove_dir_all(&salvaged)?;
     }
-    let (target, feed) = (SnapshotDirectory::open(salvaged.clone())?, Arc::<MetadataFeed>::default());
+    let target = SnapshotDirectory::open(salvaged.clone())?;
+    let feed = Arc::<MetadataFeed>::default();
     let from_snapshot = StateMachine::open(SnapshotDirectory::open(path.join(SNAPSHOTS))?, feed.clone());
-    let mut state =
-        unless_corrupt(from_snapshot)?.map_or_else(|| StateMachine::open(target.clone(), feed.clone()), Ok)?;
+    let mut state = match unless_corrupt(from_snapshot)? {
+        Some(state) => state,
+        None => StateMachine::open(target.clone(), feed.clone())?,
+    };
     if let Some(store) = open_what_is_left(&path.join(STORE))? {
         for index in state.applied_index().map_or(0, |index| index + 1).. {
             let read = unless_corrupt(read_entries(&store, index, index + 1, usize::MAX))?;

@@ -70,7 +70,7 @@ pub(in crate::raft) fn encode(meta: &SnapshotMeta, image: &MetadataImage) -> Vec
 }
 
 fn push(bytes: &mut Vec<u8>, message: &impl Message) {
-    // A part has a few hundred KiB. The head holds the membership.
+    // The length fits in a `u32`: a part has a few hundred KiB, and the head little more than the membership.
     bytes.extend_from_slice(&(message.encoded_len() as u32).to_be_bytes());
     bytes.extend_from_slice(&message.encode_to_vec());
 }
@@ -143,7 +143,7 @@ impl SnapshotProgress {
         let mut progress = self.0.subscribe();
         let reached =
             progress.wait_for(|progress| progress.as_ref().map_or(true, |last| last.is_some_and(|last| last >= index)));
-        // `self` keeps the sender.
+        // The channel cannot close, because `self` owns the sender.
         let reached = reached.await.map_err(io::Error::other)?;
         reached.as_ref().map(|_| ()).map_err(|reason| io::Error::other(reason.clone()))
     }
@@ -185,7 +185,7 @@ impl SnapshotDirectory {
         &self.progress
     }
 
-    /// A received snapshot will not be installed, so nothing may wait for it.
+    /// Fails all waits for snapshot progress, because a received snapshot cannot be installed.
     pub fn give_up(&self, reason: &io::Error) {
         let why = format!("the received snapshot cannot be installed: {reason}");
         self.progress.0.send_modify(|progress| *progress = Err(why));
@@ -253,7 +253,7 @@ fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
 fn write_renamed(target: &Path, bytes: &[u8]) -> io::Result<()> {
     let temporary = target.with_extension("tmp");
     if let Err(error) = write_and_sync(&temporary, bytes) {
-        // What cannot be removed now will be removed at the next start.
+        // If the removal fails, the next startup removes the temporary file.
         let _ = fs::remove_file(&temporary);
         return Err(error);
     }

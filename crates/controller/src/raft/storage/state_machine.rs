@@ -18,8 +18,7 @@ use crate::raft::types::{
 /// The pause before a snapshot that could not be written or read is tried again.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// The metadata image in memory. At a start it is rebuilt from the newest snapshot and the log
-/// after it.
+/// The metadata image in memory. At startup the image is rebuilt from the newest snapshot and the log after it.
 pub(crate) struct StateMachine {
     state: AppliedState,
     snapshots: SnapshotDirectory,
@@ -122,13 +121,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         meta: &SnapshotMeta,
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError> {
-        let (snapshots, bytes) = (self.snapshots.clone(), Arc::new(snapshot.into_inner()));
+        let snapshots = self.snapshots.clone();
+        let bytes = Arc::new(snapshot.into_inner());
         let wanted = meta.clone();
         let installed = repeat(
             "install a received snapshot",
             |error| shortage(error).is_some(),
             move || {
-                let (snapshots, meta, bytes) = (snapshots.clone(), wanted.clone(), bytes.clone());
+                let snapshots = snapshots.clone();
+                let meta = wanted.clone();
+                let bytes = bytes.clone();
                 off_thread(move || {
                     let (_, image) = snapshot_file::decode(&bytes)?;
                     snapshots.write(&meta, &bytes)?;
@@ -169,15 +171,17 @@ pub(crate) struct SnapshotBuilder {
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
-    /// Repeats until it succeeds. openraft would stop for good after an error, although the log
-    /// still has everything.
+    /// Retries until the snapshot is written. openraft treats an error as fatal, although the log still has all
+    /// entries.
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
-        let (state, snapshots) = (self.state.clone(), self.snapshots.clone());
+        let state = self.state.clone();
+        let snapshots = self.snapshots.clone();
         let built = repeat(
             "make a snapshot",
             |_| true,
             move || {
-                let (state, snapshots) = (state.clone(), snapshots.clone());
+                let state = state.clone();
+                let snapshots = snapshots.clone();
                 off_thread(move || write_snapshot(state, &snapshots))
             },
         );
@@ -197,7 +201,7 @@ fn write_snapshot(state: AppliedState, snapshots: &SnapshotDirectory) -> io::Res
     Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
 }
 
-/// Repeats an operation while its error is temporary. Logs that once.
+/// Retries an operation while its error is transient. Logs only the first failure.
 async fn repeat<T, F>(what: &str, passes: fn(&io::Error) -> bool, work: impl Fn() -> F) -> io::Result<T>
 where
     F: Future<Output = io::Result<T>>,

@@ -13,7 +13,7 @@ use super::identity::{Binding, draw_raft_id, put_member, put_reformed};
 use super::{Storage, snapshot_file};
 use crate::raft::types::{Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership};
 
-/// What a controller's whole log adds up to, including entries that may not be committed.
+/// The state after replaying a controller's whole log, including entries that may not be committed.
 #[derive(Debug, Clone)]
 pub struct LastState {
     pub image: MetadataImage,
@@ -53,7 +53,8 @@ impl StoppedController {
         Box::pin(async move {
             let binding = image.cluster_id.clone().map(|cluster_id| Binding { cluster_id, promised_to: None });
             self.0.identity.rebind(|_| binding).await?;
-            let (first, ids) = (Some(LogId::default()), voters.keys().copied().collect::<BTreeSet<_>>());
+            let first = Some(LogId::default());
+            let ids = voters.keys().copied().collect::<BTreeSet<_>>();
             let meta = SnapshotMeta {
                 last_log_id: first,
                 last_membership: StoredMembership::new(first, Membership::new(vec![ids], voters)),
@@ -64,7 +65,7 @@ impl StoppedController {
         })
     }
 
-    /// `None` if the log is empty.
+    /// Replays the whole log and returns the resulting state. `None` if the log is empty.
     ///
     /// # Errors
     /// The log cannot be read or replayed.
@@ -96,7 +97,7 @@ impl StoppedController {
     /// The store cannot be read or written.
     pub(in crate::raft) async fn reform(mut self, own: QuorumNode, now_ms: u64) -> io::Result<()> {
         let Storage { identity, log, state_machine, feed, .. } = &mut self.0;
-        // A salvaged directory has a new store.
+        // A salvaged directory has an empty store, so the cluster id is restored from the image.
         let binding = feed.image().cluster_id.map(|cluster_id| Binding { cluster_id, promised_to: None });
         identity.rebind(|stored| binding.filter(|_| stored.is_none())).await?;
         let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;

@@ -17,7 +17,7 @@ const COPIED_BYTES: usize = 256 << 10;
 /// Opens the store in a directory, or creates it.
 ///
 /// # Errors
-/// Errors of sled or the file system, or damage found while copying.
+/// Errors of sled or the file system, or corruption found while copying.
 pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
     let (copy, original) = (path.with_extension("copy"), path.with_extension("original"));
     restore_interrupted(path, &copy, &original)?;
@@ -47,7 +47,8 @@ pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
     Ok(rewritten)
 }
 
-/// The original stays until the copy has taken its place. So one of them is complete at any time.
+/// Cleans up after an interrupted rewrite. The original is kept until the copy has replaced it, so one complete store
+/// always exists.
 fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<()> {
     if !path.exists() && original.exists() {
         fs::rename(original, path)?;
@@ -60,7 +61,7 @@ fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<
 fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
     let to = SledStore::open(path)?;
     let mut settings = Vec::new();
-    // Everything except the log. These values are all small.
+    // Copy everything except the log. These values are all small.
     from.scan(b"m", b"n", &mut |key, value| {
         settings.push(Write::Put(key.to_vec(), value.to_vec()));
         ControlFlow::Continue(())

@@ -115,7 +115,7 @@ async fn everything_is_there_after_reopening() {
     assert_eq!(limited.len(), 2, "both fit into one message");
 }
 
-/// What is in `blobs/` is never flushed, and a power cut may take it.
+/// sled never flushes the files in `blobs/`, so a power failure may lose them.
 #[tokio::test]
 async fn entries_of_any_size_stay_in_sleds_file() {
     let home = tempfile::tempdir().unwrap();
@@ -143,7 +143,7 @@ async fn what_an_interrupted_start_left_is_no_corruption() {
     open(&home).log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
     drop(open(&home));
     let store = home.path().join("store");
-    // An empty one, and one that was cut short.
+    // An empty and a truncated snapshot of sled's page table.
     std::fs::write(store.join("snap.7FFFFFFFFFFFFFFF.generating"), b"").unwrap();
     std::fs::write(store.join("snap.7FFFFFFFFFFFFFF0.generating"), [7; 40]).unwrap();
     assert_eq!(open(&home).log.get_log_state().await.unwrap().last_log_id, Some(log_id(1, 1)));
@@ -189,7 +189,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
     );
 }
 
-/// openraft would take an error for the end of Raft on this node.
+/// openraft treats a snapshot error as fatal.
 #[tokio::test]
 async fn a_snapshot_that_cannot_be_written_is_tried_again() {
     let home = tempfile::tempdir().unwrap();

@@ -40,7 +40,7 @@ pub(crate) enum Applied {
     /// A metadata entry.
     Entry {
         outcome: EntryOutcome,
-        /// The image's version after it.
+        /// The image's version after the entry.
         version: u64,
     },
 }
@@ -49,7 +49,7 @@ pub(crate) enum Applied {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct QuorumNode {
     pub node_id: BrokerId,
-    /// The directory of its metadata log.
+    /// The directory of the member's metadata log.
     pub directory_id: DirectoryId,
     pub host: String,
     pub port: u16,

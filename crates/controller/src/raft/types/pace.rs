@@ -6,7 +6,7 @@
 //! openraft's 100 ms take 300 ms. Controllers that are close to each other have pace 1, which is
 //! real time. A slow disk that the majority depends on raises the pace, too.
 //!
-//! The pace applies to the current thread. Raft has its own.
+//! The pace applies to the current thread. Raft has its own thread.
 
 use std::cell::Cell;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
@@ -16,8 +16,8 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use tokio::time::Instant;
 
-/// The zero point of [`PacedInstant`]. It lies before the start of the process, so that durations
-/// can be subtracted.
+/// The reference point of the clock. [`PacedInstant`] adds `BEFORE_ORIGIN` to the time since then, so that subtracting
+/// a duration does not underflow.
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
 
@@ -50,7 +50,7 @@ impl Clock {
     }
 }
 
-/// Stops this thread's clock until it is dropped.
+/// A guard that pauses this thread's clock until the guard is dropped.
 pub(in crate::raft) struct Pause(());
 
 impl Pause {
@@ -71,7 +71,7 @@ pub(in crate::raft) fn set_pace(pace: f64) {
     CLOCK.set(Clock { pace, ..Clock::current() });
 }
 
-/// The real time that a duration of openraft takes now.
+/// Converts a duration on openraft's clock to real time, at the current pace.
 pub(in crate::raft) fn real(duration: Duration) -> Duration {
     duration.mul_f64(CLOCK.get().pace)
 }

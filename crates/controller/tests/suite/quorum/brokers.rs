@@ -165,7 +165,7 @@ async fn a_broker_registers_is_unfenced_and_is_fenced_when_it_dies() {
     session.until_unfenced().await;
     watch(&mut client, |image| image.is_active(raftsman_types::BrokerId(5))).await;
 
-    // It dies: its stream breaks and nobody listens there any more.
+    // The broker dies: its stream breaks and its listener closes.
     drop(broker);
     drop(session.stop.take());
     drop(session);

@@ -12,7 +12,7 @@ use raftsman_types::{BrokerId, DirectoryId, Uuid};
 use tempfile::TempDir;
 use tonic::transport::Channel;
 
-/// Longer than anything here takes on a busy machine.
+/// A timeout that no step of a test reaches, even on a busy machine.
 pub const LIMIT: Duration = Duration::from_secs(30);
 
 /// One node of a test's quorum: its address, its disk and, while it runs, its controller.
@@ -33,8 +33,7 @@ pub struct Quorum {
     pub listener_limits: ListenerLimits,
 }
 
-/// An address that nobody else listens on, also while the node is down: a redial must be refused
-/// then.
+/// An address that no other test listens on, so that connections are refused while the node is down.
 fn own_address() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let process = std::process::id();
@@ -120,7 +119,7 @@ impl Node {
         self.listener = Some(listener);
     }
 
-    /// The disk is lost: what comes back is an empty directory with another id.
+    /// Simulates a lost disk: the node gets an empty directory with a new id.
     pub fn wipe(&mut self) {
         assert!(self.handle.is_none(), "a running node's disk stays");
         std::fs::remove_dir_all(self.metadata_dir()).unwrap();
@@ -177,8 +176,8 @@ impl Quorum {
         self.nodes[index].try_start(config).unwrap();
     }
 
-    /// Nodes with long election timeouts, so that a busy machine causes no election. A broken
-    /// connection still causes one at once.
+    /// Nodes with long election timeouts, so that a busy machine causes no election. A broken connection still causes
+    /// one immediately.
     pub fn long_timeout(count: i32) -> Quorum {
         let mut quorum = Quorum::of(count);
         (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (2_500, 4_000);

@@ -127,7 +127,7 @@ async fn a_controller_that_is_in_no_list_loses_its_vote() {
     let mut quorum = Quorum::started(4).await;
     quorum.until_whole().await;
     let shorter: Vec<Voter> = quorum.config(0).voters.into_iter().take(3).collect();
-    // One after the other, as an operator does.
+    // A rolling restart.
     for index in 0..3 {
         assert_eq!(quorum.nodes[3].health().voters, 4, "a list that some have changes nothing");
         quorum.nodes[index].stop();
@@ -135,7 +135,7 @@ async fn a_controller_that_is_in_no_list_loses_its_vote() {
         quorum.nodes[index].try_start(config).unwrap();
         quorum.nodes[index].until("led", |h| h.active_controller.is_some()).await;
     }
-    // It still hears of everything.
+    // The former voter still replicates the metadata.
     for node in &quorum.nodes {
         node.until("three of four", |h| h.voters == 3 && h.learners == 1 && h.active_controller.is_some()).await;
     }
@@ -238,7 +238,7 @@ async fn controllers_that_lost_their_logs_join_but_never_form_a_cluster() {
         quorum.nodes[index].try_start(config).unwrap();
     }
     assert_nothing_forms(&quorum).await;
-    // Nor does the third one form it with them.
+    // The third controller does not form a cluster with them either.
     quorum.start(2);
     assert_nothing_forms(&quorum).await;
 }
@@ -263,14 +263,14 @@ async fn nothing_forms_from_different_lists_until_they_agree() {
     quorum.nodes[1].try_start(config).unwrap();
     assert_nothing_forms(&quorum).await;
     quorum.nodes[1].stop();
-    // Another order is the same list.
+    // The order of the voter list does not matter.
     let mut config = quorum.config(1);
     config.voters.reverse();
     quorum.nodes[1].try_start(config).unwrap();
     quorum.active().await;
 }
 
-/// For a while longer than a formation takes.
+/// Asserts that no cluster forms, for longer than forming one takes.
 async fn assert_nothing_forms(quorum: &Quorum) {
     let waited = tokio::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
     assert!(waited.is_err(), "a cluster was formed");

@@ -21,28 +21,29 @@ async fn connect(from: IpAddr, to: SocketAddr) -> TcpStream {
     socket.connect(to).await.unwrap()
 }
 
-/// Waits until the other side has hung up.
+/// Waits until the server has closed the connection.
 async fn until_the_end(mut socket: TcpStream) {
     while socket.read(&mut [0; 64]).await.is_ok_and(|count| count > 0) {}
 }
 
-/// Whether the other side answers the beginning of HTTP/2 with settings. Those of a refusal are
-/// empty.
+/// Whether the server accepts the connection. The server responds to the HTTP/2 preface with a SETTINGS frame, which is
+/// empty for a rejected connection.
 async fn is_let_in(from: IpAddr, to: SocketAddr) -> bool {
     let mut socket = connect(from, to).await;
-    // It fails if the other side has hung up.
+    // The write fails if the server has closed the connection.
     let _ = socket.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await;
     let mut length = [0; 3];
     socket.read_exact(&mut length).await.is_ok() && length != [0; 3]
 }
 
-/// Connects until the other side begins HTTP/2, as it does with everybody who may stay.
+/// Reconnects until the server accepts a connection.
 async fn until_let_in(from: IpAddr, to: SocketAddr) {
     let trying = async { while !is_let_in(from, to).await {} };
     timeout(LIMIT, trying).await.unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {from} to be let in"));
 }
 
-/// Connects until the untrusted client has `places` and is hung up on whenever it comes again. What is answered holds the places.
+/// Connects until the untrusted client has `places` connections and further ones are closed. The returned tasks keep
+/// the connections open.
 async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
     const TOO_MANY: usize = 5;
     let mut connections = JoinSet::new();
@@ -59,13 +60,13 @@ async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on() {
     let mut quorum = Quorum::long_timeout(3);
-    // Untrusted clients stay as long as they like here: it is their number that is limited.
+    // The handshake never times out here, so that only the connection limit applies.
     quorum.listener_limits = ListenerLimits { max_connections: 64, handshake_timeout: Duration::from_secs(3600) };
     let mut untrusted_clients = Vec::new();
     for index in 0..3 {
         quorum.start(index);
         let node = &quorum.nodes[index];
-        // Half of what is for all.
+        // Half of the unreserved connections.
         untrusted_clients.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
     }
     let active = quorum.until_whole().await;
@@ -75,7 +76,7 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
     broker.until_unfenced().await;
     create_topic(&mut client, 1, epoch, "during").await;
 
-    // Another leader is found, which takes redials and new connections, and brokers find it.
+    // A failover still works, although the controllers and brokers need new connections for it.
     quorum.nodes[active].stop();
     let next = quorum.active().await;
     let mut client = quorum.nodes[next].client().await;
@@ -95,7 +96,7 @@ async fn a_full_house_has_space_for_the_addresses_of_voters_and_registered_broke
     quorum.until_whole().await;
     let node = &quorum.nodes[0];
     let to: SocketAddr = format!("{}:{}", node.host, node.port).parse().unwrap();
-    // Its listener is at 127.0.0.1. The client keeps a place that is for all.
+    // The broker's listener is at 127.0.0.1. The client holds one unreserved connection.
     let mut client = node.client().await;
     register(&mut client, 1).await;
 

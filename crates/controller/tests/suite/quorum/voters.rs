@@ -40,7 +40,7 @@ async fn forward<R: Request>(nodes: &[&Node], request: &R) -> R::Response {
     R::Response::decode(&mut Reader::new(reply.body), 0).unwrap()
 }
 
-/// The error of an attempt to add a node, and what is said about it.
+/// Tries to add a voter, and returns the error code and message.
 async fn add(nodes: &[&Node], added: &Node, timeout_ms: i32) -> (ErrorCode, String) {
     let request = AddRaftVoterRequest {
         timeout_ms,
@@ -66,7 +66,7 @@ fn outcome(code: i16, message: &str) -> (ErrorCode, String) {
 
 const DONE: (ErrorCode, String) = (ErrorCode::None, String::new());
 
-/// The first forms a cluster, the others join it without a vote.
+/// The first node forms a cluster, and the others join it as observers.
 async fn one_and_observers(joins_as_voter: bool) -> [Node; 3] {
     let mut nodes = [1, 2, 3].map(Node::new);
     let bootstrap_servers = vec![(nodes[0].host.clone(), nodes[0].port)];
@@ -125,7 +125,7 @@ async fn controllers_get_a_vote_and_lose_it() {
     until_voters(&all, 3, 0).await;
     assert_eq!(add(&all, &third, 10_000).await.0, ErrorCode::DuplicateVoter);
 
-    // The active controller may be the one that goes. The others elect another one.
+    // The active controller can be removed, too. The others elect a successor.
     assert_eq!(remove(&all, &first).await, DONE);
     until_voters(&all, 2, 1).await;
     assert_eq!(remove(&all, &first).await.0, ErrorCode::VoterNotFound);
@@ -147,7 +147,7 @@ async fn controllers_can_ask_for_their_vote_themselves() {
     until_voters(&nodes.each_ref(), 3, 0).await;
 }
 
-/// What Kafka's controllers do with UpdateRaftVoter.
+/// The equivalent of Kafka's UpdateRaftVoter.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_tells_the_others_its_new_address() {
     let [first, mut second, mut third] = one_and_observers(true).await;

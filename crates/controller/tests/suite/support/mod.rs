@@ -1,4 +1,4 @@
-//! A cluster's metadata without a cluster: requests are decided and replayed at once.
+//! A cluster's metadata without a cluster: requests are decided and replayed immediately.
 
 pub mod operations;
 pub mod reports;
@@ -77,7 +77,7 @@ impl World {
         self.log.push(entry);
     }
 
-    /// Decides a request without letting it happen.
+    /// Decides a request without replaying its records.
     pub fn decide(&mut self, request: &Request) -> Outcome {
         let liveness = |broker| match (self.live.contains(&broker), self.unheard.contains(&broker)) {
             (true, _) => Liveness::Lives,
@@ -157,7 +157,7 @@ impl World {
         self.image.partition(self.at(topic, partition)).expect("the test created it").clone()
     }
 
-    /// The leader proposes an ISR, with the epochs as they are.
+    /// The leader proposes an ISR, with the current epochs.
     pub fn alter_isr(&self, topic: &str, partition: i32, isr: &[i32]) -> AlterPartition {
         let state = self.partition(topic, partition);
         let leader = state.leader.unwrap_or(BrokerId::NONE);

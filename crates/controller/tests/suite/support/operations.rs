@@ -21,7 +21,7 @@ use super::{World, alter_quotas, directory, new_topic, registration};
 #[derive(Debug, Clone, Copy)]
 pub enum Disks {
     First,
-    /// The first one is gone.
+    /// The first directory is gone.
     Replaced,
     Both,
     FirstFailed,
@@ -128,7 +128,7 @@ fn setting(world: &World, (resource_type, resource_name): (i8, String), key: &st
     world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(request))
 }
 
-/// Some partition. Those that are being moved come up more often.
+/// Picks a partition, preferring partitions that are being reassigned.
 fn picked(world: &World, pick: u8) -> Option<(&str, i32)> {
     let mut partitions = Vec::new();
     for topic in world.image.topics.values() {
@@ -173,7 +173,7 @@ fn register(world: &World, op: &Op) -> Option<Request> {
 fn isr_request(world: &World, pick: u8, members: u8, stale: bool, recovered: bool) -> Option<Request> {
     let (topic, partition) = picked(world, pick)?;
     let state = world.partition(topic, partition);
-    // Mostly sensible: the leader and some of the other replicas.
+    // Usually a valid ISR: the leader and some of the other replicas.
     let chosen = state.replicas.iter().enumerate();
     let chosen = chosen.filter(|(at, id)| members & (1 << at) != 0 || (members < 250 && state.leader == Some(**id)));
     let isr: Vec<i32> = chosen.map(|(_, id)| id.0).collect();
@@ -185,7 +185,7 @@ fn isr_request(world: &World, pick: u8, members: u8, stale: bool, recovered: boo
     Some(Request::AlterPartition(request))
 }
 
-/// `None` if there is nothing that the operation could concern.
+/// The request for an operation. `None` if the operation has no target.
 pub fn request(world: &World, op: &Op) -> Option<Request> {
     Some(match op {
         Op::Register { .. } => return register(world, op),

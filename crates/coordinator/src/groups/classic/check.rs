@@ -4,8 +4,8 @@ use raftsman_types::ErrorCode;
 use super::{Group, GroupState};
 
 impl Group {
-    /// Checks that the sender is a member. A static member is found by its instance id, and fenced when another process has
-    /// taken its place (KIP-345).
+    /// Checks that the sender is a member. A static member is found by its instance id, and fenced when another process
+    /// has taken its place (KIP-345).
     pub(super) fn check_member(&self, member_id: &str, instance_id: Option<&Str>) -> Result<(), ErrorCode> {
         match instance_id {
             Some(instance) => match self.static_members.get(instance) {
@@ -61,7 +61,7 @@ impl Group {
         if self.is_in_use() && !self.has_consumers() { Err(ErrorCode::NonEmptyGroup) } else { Ok(()) }
     }
 
-    /// Whether the topic's offsets are needed. Consumers whose subscriptions are not known may need all.
+    /// Whether the group subscribes to the topic. Consumers with unknown subscriptions are assumed to read all topics.
     pub(crate) fn is_subscribed_to(&self, topic: &Str) -> bool {
         self.subscribed_topics.as_ref().map_or(self.has_consumers(), |topics| topics.contains(topic))
     }

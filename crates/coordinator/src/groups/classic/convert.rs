@@ -14,8 +14,8 @@ use crate::groups::consumer_protocol::{self, Partitions};
 use crate::groups::{EventContext, Reply};
 
 impl Group {
-    /// The members as those of a consumer group, each with its id and its partitions. The error
-    /// says why the group cannot be converted.
+    /// Converts the members to consumer group members, each with its id and its partitions. The error says why the
+    /// group cannot be converted.
     pub(crate) fn to_consumer_members(
         &self,
         image: &MetadataImage,
@@ -66,8 +66,7 @@ impl Group {
         Ok((value, consumer_protocol::by_id(&assignment.assigned_partitions, image)))
     }
 
-    /// Answers all waiting JoinGroup and SyncGroup requests with an error that makes members join
-    /// again.
+    /// Completes all pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS, so that the members rejoin.
     pub(crate) fn send_to_join(&mut self, ctx: &mut EventContext<'_>) {
         for member in self.members.values_mut() {
             if let Some(awaiting) = member.awaiting_join.take() {

@@ -6,13 +6,14 @@ use raftsman_types::ErrorCode;
 
 use super::{Group, GroupState, Member};
 
-/// The first version that answers an error for a group that is not there (KIP-1043).
+/// The first version of DescribeGroups that returns GROUP_ID_NOT_FOUND for an unknown group (KIP-1043).
 const NOT_FOUND_FROM: i16 = 6;
 /// The group type that ListGroups shows (KIP-848 added others).
 const GROUP_TYPE: &str = "classic";
 
 impl Group {
-    /// The group with its members. Protocol and subscriptions are empty unless the group is stable; assignments are shown.
+    /// The group with its members. Protocol and subscriptions are empty unless the group is stable; assignments are
+    /// shown.
     pub(crate) fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == GroupState::Stable;
         DescribedGroup {

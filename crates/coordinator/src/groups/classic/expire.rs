@@ -6,8 +6,7 @@ use crate::runtime::Deadlines;
 use crate::{Client, Incident, Missed};
 
 impl Group {
-    /// Handles a session's timer: removes the member, unless it has sent something since or waits
-    /// for an answer.
+    /// Handles a session timeout: removes the member, unless its session was renewed or it is waiting for a response.
     pub(crate) fn session_timer_due(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         let now = ctx.now.monotonic;
         let Some(member) = self.members.get_mut(member_id) else { return };

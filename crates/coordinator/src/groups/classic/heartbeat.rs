@@ -8,8 +8,8 @@ use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
-/// How long a new member may wait for its first join to complete. It cannot send heartbeats yet. A client that gives up and
-/// joins again leaves such members behind.
+/// How long a new member may wait for its first join to complete. The member cannot send heartbeats yet. A client that
+/// gives up and joins again leaves such members behind.
 const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Group {
@@ -40,7 +40,8 @@ impl Group {
     pub(crate) fn touch(&mut self, ctx: &mut EventContext<'_>, member_id: &str) {
         let Some((id, member)) = self.members.get_key_value(member_id) else { return };
         let lasts = if member.is_new { NEW_MEMBER_JOIN_TIMEOUT } else { member.session_timeout };
-        let (id, ends) = (id.clone(), ctx.now.monotonic + lasts);
+        let id = id.clone();
+        let ends = ctx.now.monotonic + lasts;
         self.set_session(ctx, &id, ends);
     }
 

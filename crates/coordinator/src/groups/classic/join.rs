@@ -10,17 +10,17 @@ use super::{Group, GroupState, Member};
 use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
-/// The first version whose clients take a member id from an error and join again with it (KIP-394).
+/// The first version of JoinGroup whose clients handle MEMBER_ID_REQUIRED by rejoining with that id (KIP-394).
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
 
-/// A JoinGroup that is refused, and the member id to name in the answer.
+/// The error of a rejected JoinGroup, and the member id for the response.
 pub(super) struct JoinRejection {
     error: ErrorCode,
     member_id: Str,
 }
 
 impl Group {
-    /// Lets a member join, or join again. `random` makes its id if it has none.
+    /// Handles JoinGroup. `random` is used to generate the id of a new member.
     pub(crate) fn join(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -56,7 +56,7 @@ impl Group {
         }
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
-                // Ids are only handed out to dynamic members; a static one never waits for its own.
+                // Only dynamic members get a pending member id, so a static member cannot own this one.
                 return Err(reject(ErrorCode::UnknownMemberId));
             }
             self.forget_pending(ctx, &request.member_id);
@@ -67,7 +67,7 @@ impl Group {
         self.join_again(ctx, origin, request).map_err(reject)
     }
 
-    /// Whether `group.max.size` (KIP-389) leaves room for the member.
+    /// Whether `group.max.size` (KIP-389) allows the member to join.
     fn has_space(&self, request: &JoinGroupRequest, max_size: usize) -> bool {
         let predecessor = request.group_instance_id.as_ref().and_then(|instance| self.static_members.get(instance));
         let member = self.members.get(predecessor.unwrap_or(&request.member_id));
@@ -126,7 +126,7 @@ impl Group {
         let starts_rebalance = match self.state {
             GroupState::Empty => return Err(ErrorCode::UnknownMemberId),
             GroupState::PreparingRebalance => true,
-            // The answer to its first request was lost.
+            // A member that rejoins with unchanged protocols has only missed the response, and needs no rebalance.
             GroupState::CompletingRebalance => !unchanged,
             // A leader that joins again wants a new assignment.
             GroupState::Stable => !unchanged || self.is_leader(&request.member_id),
@@ -178,7 +178,7 @@ impl Group {
         }
     }
 
-    /// Updates a known member from its request, which is answered at the end of the join phase.
+    /// Updates a known member from its request. The response is sent at the end of the join phase.
     pub(super) fn await_join(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &JoinGroupRequest) {
         let Some(mut member) = self.members.remove(&request.member_id) else { return };
         self.count_protocols(&member.protocols, false);
@@ -186,7 +186,7 @@ impl Group {
         member.protocols = owned_protocols(&request.protocols);
         let awaiting = AwaitingJoin { request: origin.request, version: origin.version };
         if let Some(earlier) = member.awaiting_join.replace(awaiting) {
-            // The member asked again on another connection. The first request is answered so that its client may retry.
+            // The member has rejoined on another connection. The earlier request gets a retriable error.
             self.joined -= 1;
             let reply = rejected_join(earlier.version, ErrorCode::RebalanceInProgress, member.id.clone());
             ctx.reply(earlier.request, Reply::JoinGroup(reply));
@@ -202,7 +202,7 @@ impl Group {
         true
     }
 
-    /// The current generation as answered to this member. Only the leader gets everyone's subscription.
+    /// The JoinGroup response for the current generation. Only the leader gets all members' subscriptions.
     pub(super) fn joined_reply(&self, member_id: &str, version: i16) -> JoinGroupResponse {
         let leads = self.is_leader(member_id) && self.state == GroupState::CompletingRebalance;
         JoinGroupResponse {

@@ -8,7 +8,7 @@ use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
 
-/// The first version that names several members (KIP-345).
+/// The first version of LeaveGroup that names several members (KIP-345).
 const SEVERAL_MEMBERS_FROM: i16 = 3;
 
 impl Group {
@@ -53,7 +53,7 @@ impl Group {
         ErrorCode::None
     }
 
-    /// Removes a member and answers its waiting requests.
+    /// Removes a member and fails its pending requests.
     pub(super) fn remove_member(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         let Some(mut member) = self.members.remove(member_id) else { return };
         self.cancel_session(ctx, member_id, &mut member.session_timer);

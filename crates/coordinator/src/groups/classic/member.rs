@@ -22,16 +22,15 @@ pub(super) struct Member {
     pub awaiting_sync: Option<RequestId>,
     /// Whether the member has joined the generation but not asked for its assignment yet.
     pub owes_sync: bool,
-    /// Whether its first join is still incomplete. Then its session can end while it waits for an
-    /// answer.
+    /// Whether the member's first join is incomplete. A new member's session can expire while it awaits the response.
     pub is_new: bool,
     pub session_ends: MonotonicTime,
-    /// When the session's timer fires. This may be before `session_ends`: a heartbeat moves only
-    /// that, and the timer is set again when it fires.
+    /// When the session timer fires, which may be before `session_ends`. A heartbeat only advances `session_ends`, and
+    /// the timer is rescheduled when it fires.
     pub session_timer: Option<MonotonicTime>,
 }
 
-/// A JoinGroup that is answered when the join phase ends.
+/// A JoinGroup request that gets its response when the join phase ends.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct AwaitingJoin {
     pub request: RequestId,
@@ -66,7 +65,7 @@ impl Member {
         self.rebalance_timeout = rebalance_timeout(request);
     }
 
-    /// Whether these are its protocols, in the same order and with the same subscriptions.
+    /// Whether these are the member's protocols, in the same order and with the same subscriptions.
     pub fn matches(&self, protocols: &[JoinGroupRequestProtocol]) -> bool {
         self.protocols.len() == protocols.len()
             && self.protocols.iter().zip(protocols).all(|(own, asked)| own.0 == asked.name && own.1 == asked.metadata)
@@ -78,7 +77,7 @@ impl Member {
         found.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
     }
 
-    /// Whether it waits for an answer, and so cannot send heartbeats.
+    /// Whether the member is waiting for a response, and so cannot send heartbeats.
     pub fn is_waiting(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
@@ -90,8 +89,8 @@ pub(super) fn owned_protocols(protocols: &[JoinGroupRequestProtocol]) -> Vec<(St
     protocols.iter().map(owned).collect()
 }
 
-/// How long others wait for the member in a rebalance. Version 0 has no such timeout and some clients leave it out, which gives 0:
-/// they mean the session timeout. With 0, a member would be removed before it can fetch its assignment.
+/// The member's rebalance timeout, or its session timeout if the request has none (version 0, and some clients). With a
+/// timeout of 0, a member would be removed before it can fetch its assignment.
 pub(crate) fn rebalance_timeout(request: &JoinGroupRequest) -> Duration {
     millis(if request.rebalance_timeout_ms > 0 { request.rebalance_timeout_ms } else { request.session_timeout_ms })
 }

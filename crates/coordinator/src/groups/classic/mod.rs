@@ -1,5 +1,6 @@
 //! One classic group: its members and the current rebalance. All of it is only in memory, except for the record that
-//! `store` writes with each generation. There is a file per request, and `rebalance` leads from joining to a generation.
+//! `store` writes with each generation. There is a file per request, and `rebalance` leads from joining to a
+//! generation.
 
 mod check;
 mod convert;
@@ -127,27 +128,27 @@ impl Group {
         self.subscribed_topics.as_ref()
     }
 
-    /// Whether it has no members, and no member ids that somebody may still join with.
+    /// Whether the group has no members and no pending member ids.
     pub(crate) fn is_vacant(&self) -> bool {
         self.state == GroupState::Empty && self.members.is_empty() && self.pending.is_empty()
     }
 
-    /// Whether it is vacant and never had a generation. No record of it can be in flight.
+    /// Whether the group is vacant and never had a generation, so that no record for it can be in flight.
     pub(crate) fn is_untouched(&self) -> bool {
         self.is_vacant() && self.generation == 0
     }
 
-    /// Whether it has members or is getting some.
+    /// Whether the group has members or is rebalancing.
     pub(crate) fn is_in_use(&self) -> bool {
         self.state != GroupState::Empty
     }
 
-    /// Whether its members are Kafka's consumers, whose subscriptions can be read.
+    /// Whether the group's members are Kafka's consumers, whose subscriptions can be read.
     fn has_consumers(&self) -> bool {
         self.protocol_type.as_ref().is_some_and(|name| *name == *CONSUMER_PROTOCOL_TYPE)
     }
 
-    /// The JoinGroup and SyncGroup requests that are not answered yet.
+    /// The JoinGroup and SyncGroup requests that are waiting for a response.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = RequestId> {
         let joins = self.members.values().filter_map(|member| member.awaiting_join.map(|awaiting| awaiting.request));
         joins.chain(self.members.values().filter_map(|member| member.awaiting_sync))

@@ -18,16 +18,17 @@ pub(super) struct JoinPhase {
     initial: Option<InitialDelay>,
 }
 
-/// `group.initial.rebalance.delay.ms` (KIP-134). The delay starts again with each member that joins, up to the rebalance timeout.
+/// `group.initial.rebalance.delay.ms` (KIP-134). The delay starts again with each member that joins, up to the
+/// rebalance timeout.
 #[derive(Debug)]
 struct InitialDelay {
     at_most_until: MonotonicTime,
     newest_join: MonotonicTime,
 }
 
-/// How long, without an initial delay, the first members of a group wait for others that have just
-/// been given their ids. Those come back at once; if they missed this join phase, they would have
-/// to wait until all members have noticed another rebalance.
+/// How long an empty group without an initial delay waits for pending members (KIP-394). Pending members rejoin
+/// immediately. If they missed this join phase, they would have to wait until all members have noticed another
+/// rebalance.
 const IDS_COME_BACK: Duration = Duration::from_secs(1);
 
 impl Group {
@@ -44,7 +45,8 @@ impl Group {
         self.cancel_sync_timer(ctx);
         let was_empty = self.state == GroupState::Empty;
         self.enter(GroupState::PreparingRebalance, ctx.now.wall);
-        let (now, timeout) = (ctx.now.monotonic, self.rebalance_timeout());
+        let now = ctx.now.monotonic;
+        let timeout = self.rebalance_timeout();
         let delay = min(ctx.config.initial_rebalance_delay, timeout);
         if was_empty && !delay.is_zero() {
             let initial = InitialDelay { at_most_until: now + timeout, newest_join: now };
@@ -80,7 +82,7 @@ impl Group {
         }
     }
 
-    /// The join phase has timed out.
+    /// Handles the join timer: completes the join phase, unless the initial delay was extended.
     pub(crate) fn join_timer_due(&mut self, ctx: &mut EventContext<'_>) {
         let Some(phase) = self.cancel_join_timer(ctx.deadlines) else { return };
         let ends = |initial: &InitialDelay| {
@@ -185,7 +187,8 @@ impl Group {
         preferred.or_else(|| votes.keys().copied().find(elected)).cloned()
     }
 
-    /// The topics that consumers subscribe to. `None` for groups of other clients, and if a subscription cannot be read.
+    /// The topics that consumers subscribe to. `None` for groups of other clients, and if a subscription cannot be
+    /// read.
     pub(super) fn read_subscriptions(&self) -> Option<BTreeSet<Str>> {
         if !self.has_consumers() {
             return None;

@@ -9,13 +9,12 @@ use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply};
 use crate::runtime::Origin;
 
-/// The first version that can tell a leader it leads but need not assign (KIP-814).
+/// The first version of JoinGroup that can tell the leader to skip the assignment (KIP-814).
 const SKIP_ASSIGNMENT_FROM: i16 = 9;
 
 impl Group {
-    /// Replaces a static member that came back as another process (KIP-345). It gets a new member
-    /// id and its predecessor's place. In a stable group it also gets the assignment, without a
-    /// rebalance.
+    /// Replaces a static member that came back as another process (KIP-345). The member gets a new member id and its
+    /// predecessor's place. In a stable group it also gets the assignment, without a rebalance.
     pub(super) fn replace_static_member(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -61,7 +60,7 @@ impl Group {
         self.joined += 1;
     }
 
-    /// Stores the group with the new member id, and answers with the current generation.
+    /// Stores the group with the new member id, and responds with the current generation.
     fn hand_over(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
         if self.store_members(ctx).is_err() {
             // The record has become too large. A new assignment may be smaller.

@@ -14,7 +14,7 @@ use crate::groups::Record;
 #[derive(Debug)]
 pub(crate) struct RecordTooLarge;
 
-/// Bytes of a member's record besides its texts and blobs, rounded up.
+/// Bytes of a member's record besides its strings and byte arrays, rounded up.
 const MEMBER_OVERHEAD: usize = 64;
 /// Bytes of the group's own part of the record, with the usual names of its protocol and leader.
 const GROUP_OVERHEAD: usize = 160;
@@ -27,12 +27,13 @@ impl Group {
         Ok(())
     }
 
-    /// The generation with all members and assignments. Reports a record that is too large.
+    /// Builds the record of the generation with all members and assignments. Reports a record that is too large.
     pub(crate) fn record(&self, ctx: &mut EventContext<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
         let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
         if bytes > ctx.max_record_bytes {
-            let (limit, members) = (ctx.max_record_bytes, value.members.len());
+            let limit = ctx.max_record_bytes;
+            let members = value.members.len();
             ctx.report(Incident::GroupTooLarge { group: self.id.clone(), members, bytes, limit });
             return Err(RecordTooLarge);
         }
@@ -68,7 +69,7 @@ impl Group {
         }
     }
 
-    /// Makes a group from its record. Its members get a whole session from now on.
+    /// Restores a group from its record. Each member's session timeout starts now.
     pub(crate) fn restore(id: Str, stored: &GroupMetadataValue, ctx: &mut EventContext<'_>) -> Group {
         let mut group = Group::new(id, WallTime(stored.current_state_timestamp));
         group.protocol_type = Some(stored.protocol_type.clone()).filter(|name| !name.is_empty());

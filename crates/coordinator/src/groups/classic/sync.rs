@@ -11,7 +11,7 @@ use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
 impl Group {
-    /// Answers a member with its assignment, now or when the leader has sent it.
+    /// Handles SyncGroup: responds with the member's assignment as soon as the leader has sent it.
     pub(crate) fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
         match self.check_sync(origin.version, request) {
             Err(error) => ctx.reply(origin.request, Reply::SyncGroup(rejected_sync(error))),
@@ -51,7 +51,7 @@ impl Group {
         }
     }
 
-    /// Stores the generation with the leader's assignment and answers all waiting members.
+    /// Stores the generation with the leader's assignment and responds to all waiting members.
     fn assign(&mut self, ctx: &mut EventContext<'_>, request: &SyncGroupRequest) {
         let given: HashMap<&Str, &Bytes> = request.assignments.iter().map(|a| (&a.member_id, &a.assignment)).collect();
         for member in self.members.values_mut() {
@@ -84,7 +84,7 @@ impl Group {
         self.touch(ctx, member_id);
     }
 
-    /// Answers all waiting members with an error and drops the assignment.
+    /// Completes all pending SyncGroup requests with an error and drops the assignment.
     pub(super) fn complete_waiting_syncs(&mut self, ctx: &mut EventContext<'_>, error: ErrorCode) {
         for member in self.members.values_mut() {
             member.assignment = Bytes::new();

@@ -43,7 +43,6 @@ impl Default for ConsumerGroupConfig {
 }
 
 impl ConsumerGroupConfig {
-    /// How long a member of this group may be silent.
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::CONSUMER_SESSION_TIMEOUT_MS)
     }
@@ -53,7 +52,7 @@ impl ConsumerGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::CONSUMER_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The least time between two assignments of this group.
+    /// The minimum time between two assignments of this group.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS);
@@ -61,7 +60,7 @@ impl ConsumerGroupConfig {
     }
 }
 
-/// A way to divide partitions.
+/// A server-side partition assignor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
     /// Members get equal numbers of partitions, give or take one. Where possible, they get

@@ -67,8 +67,8 @@ impl Bounded {
         Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
     }
 
-    /// The group's own value or the default. The former is clamped, because the bounds may have
-    /// changed since it was set.
+    /// The group's own value or the default. The group's value is clamped, because the bounds may have changed since it
+    /// was set.
     pub fn of_group(self, image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Duration {
         Duration::from_millis(self.within(image.group_setting(group_id, setting)))
     }

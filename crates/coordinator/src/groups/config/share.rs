@@ -34,7 +34,6 @@ impl Default for ShareGroupConfig {
 }
 
 impl ShareGroupConfig {
-    /// How long a member of this group may be silent.
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::SHARE_SESSION_TIMEOUT_MS)
     }
@@ -44,7 +43,7 @@ impl ShareGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::SHARE_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The least time between two assignments of this group.
+    /// The minimum time between two assignments of this group.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker = self.assignment_interval.changed(image, self.broker, node::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS);
         of_broker.of_group(image, group_id, group::SHARE_ASSIGNMENT_INTERVAL_MS)

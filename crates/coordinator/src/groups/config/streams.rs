@@ -21,13 +21,13 @@ pub struct StreamsGroupConfig {
     pub initial_rebalance_delay: Bounded,
     /// `group.streams.num.standby.replicas`.
     pub standby_replicas: usize,
-    /// `group.streams.rack.aware.assignment.tags`: the clients' tags in whose values the processes with a task should differ.
+    /// `group.streams.rack.aware.assignment.tags`: the client tags across which a task's replicas are spread.
     pub rack_aware_tags: Vec<String>,
-    /// `group.streams.max.standby.replicas`: the most that a group may ask for itself.
+    /// `group.streams.max.standby.replicas`: the upper bound for a group's own value.
     pub max_standby_replicas: usize,
     /// `group.streams.num.warmup.replicas`.
     pub warmup_replicas: usize,
-    /// `group.streams.max.warmup.replicas`: the most that a group may ask for itself.
+    /// `group.streams.max.warmup.replicas`: the upper bound for a group's own value.
     pub max_warmup_replicas: usize,
     /// `group.streams.acceptable.recovery.lag`.
     pub acceptable_recovery_lag: i64,
@@ -37,11 +37,11 @@ pub struct StreamsGroupConfig {
     pub max_size: usize,
 }
 
-/// The copies that are kept of each task with state.
+/// The standby replicas of each stateful task.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Standbys {
     pub count: usize,
-    /// The tags in which the processes with a task should differ.
+    /// The client tags across which a task's replicas are spread.
     pub spread_over: Vec<String>,
 }
 
@@ -66,7 +66,6 @@ impl Default for StreamsGroupConfig {
 }
 
 impl StreamsGroupConfig {
-    /// How long a member of this group may be silent.
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::STREAMS_SESSION_TIMEOUT_MS)
     }
@@ -76,7 +75,7 @@ impl StreamsGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::STREAMS_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The least time between two assignments of this group.
+    /// The minimum time between two assignments of this group.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS);
@@ -99,12 +98,12 @@ impl StreamsGroupConfig {
         own.map_or(self.warmup_replicas, |own| own.min(self.max_warmup_replicas))
     }
 
-    /// How many records a copy of a task's state may lack and count as caught up.
+    /// The maximum lag, in records, at which a task's state is considered caught up.
     pub(crate) fn acceptable_recovery_lag(&self, image: &MetadataImage, group_id: &str) -> i64 {
         image.group_setting(group_id, group::STREAMS_ACCEPTABLE_RECOVERY_LAG).unwrap_or(self.acceptable_recovery_lag)
     }
 
-    /// The copies of each task's state that this group keeps.
+    /// This group's settings for standby replicas.
     pub(crate) fn standbys(&self, image: &MetadataImage, group_id: &str) -> Standbys {
         let count = own_count(image, group_id, group::STREAMS_NUM_STANDBY_REPLICAS);
         let tags = image.group_setting(group_id, group::STREAMS_RACK_AWARE_ASSIGNMENT_TAGS);
@@ -115,7 +114,7 @@ impl StreamsGroupConfig {
     }
 }
 
-/// A group's own value of a count.
+/// The group's override of a setting, if it is set and not negative.
 fn own_count(image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Option<usize> {
     image.group_setting(group_id, setting)?.try_into().ok()
 }

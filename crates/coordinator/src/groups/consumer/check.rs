@@ -8,13 +8,12 @@ use crate::ClientPattern;
 use crate::groups::CoordinatorConfig;
 use crate::groups::state::consumer::{ConsumerGroup, JOINS, LEAVES_FOR_NOW, Member};
 
-/// From this version on members choose their ids themselves.
+/// The first version of ConsumerGroupHeartbeat in which members generate their own ids.
 const MEMBER_IDS_FROM: i16 = 1;
-/// The first version of OffsetCommit that tells an epoch from a generation.
+/// The first version of OffsetCommit that supports member epochs.
 const COMMITS_EPOCHS_FROM: i16 = 9;
 
-/// Checks the form of a heartbeat. A regular expression that the group has already is not compiled
-/// again.
+/// Validates the fields of a heartbeat. A regular expression that the group has already is not compiled again.
 pub(in crate::groups) fn check_heartbeat(
     config: &CoordinatorConfig,
     version: i16,
@@ -67,7 +66,7 @@ pub(in crate::groups) fn check_heartbeat(
     Ok(())
 }
 
-/// Checks the epoch of a heartbeat against that of the member in a group of this kind.
+/// Checks a heartbeat's epoch against the member's `known` epoch. `kind` is the group type for the error message.
 pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool) -> Result<(), Rejection> {
     if epoch == JOINS || epoch == known || epoch < known && lost_response {
         return Ok(());
@@ -81,9 +80,8 @@ pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
-    /// lost the answer with the new one, unless it lists partitions that are not assigned to it.
-    /// librdkafka lists none in that case.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that missed the response
+    /// with the new one, unless it lists partitions that are not assigned to it. librdkafka lists none in that case.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self.current.as_ref().is_some_and(|current| {
@@ -110,8 +108,8 @@ pub(in crate::groups) struct Committer<'a> {
 }
 
 impl ConsumerGroup {
-    /// Checks that the sender may commit offsets. Returns the member whose partitions have to be checked one by one, because the
-    /// commit is from an earlier epoch.
+    /// Checks that the sender may commit offsets. Returns the member whose partitions have to be checked one by one,
+    /// because the commit is from an earlier epoch.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();
@@ -129,7 +127,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Checks that the sender of an OffsetFetch is a member in its epoch, if it says that it is one.
+    /// Checks the member id and epoch of an OffsetFetch, if the request has them.
     pub(in crate::groups) fn check_fetch(&self, member_id: Option<&Str>, epoch: i32) -> Result<(), ErrorCode> {
         let Some(member_id) = member_id.filter(|id| !id.is_empty() || epoch >= 0) else { return Ok(()) };
         let member = self.member(member_id).ok_or(ErrorCode::UnknownMemberId)?;

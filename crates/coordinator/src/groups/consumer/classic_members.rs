@@ -27,7 +27,7 @@ use crate::groups::state::consumer::{ConsumerGroup, Member, MemberState, partiti
 use crate::groups::{EventContext, Groups, Reply, consumer_protocol};
 use crate::runtime::Origin;
 
-/// The first version whose clients take a member id from an error and join again with it (KIP-394).
+/// The first version of JoinGroup whose clients handle MEMBER_ID_REQUIRED by rejoining with that id (KIP-394).
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
 /// The first version of LeaveGroup that names several members (KIP-345).
 const SEVERAL_MEMBERS_FROM: i16 = 3;
@@ -35,7 +35,7 @@ const SEVERAL_MEMBERS_FROM: i16 = 3;
 const PROTOCOL_NAMED_FROM: i16 = 5;
 
 impl Groups {
-    /// Lets a member of the classic protocol join, or join again. `random` makes its id if it has none.
+    /// Handles a classic member's JoinGroup. `random` is used to generate the id of a new member.
     pub(in crate::groups) fn join_consumer_group(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -103,7 +103,8 @@ impl Groups {
         let owned = owned
             .map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions: partitions.into_iter().collect() });
         draft.reconcile(&id, Some(&owned.collect::<Vec<_>>()));
-        let (of, now) = (MemberOf(&draft.id, &id), ctx.now.monotonic);
+        let of = MemberOf(&draft.id, &id);
+        let now = ctx.now.monotonic;
         self.member_timers.cancel(ctx.deadlines, of, Wait::Join);
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, millis(request.session_timeout_ms));
         self.member_timers.restart(ctx.deadlines, of, Wait::Sync, now, rebalance_timeout(request));
@@ -136,7 +137,8 @@ impl Groups {
         request: &SyncGroupRequest,
         group: &ConsumerGroup,
     ) -> Result<SyncGroupResponse, ErrorCode> {
-        let (member_type, protocol) = (&request.protocol_type, &request.protocol_name);
+        let member_type = &request.protocol_type;
+        let protocol = &request.protocol_name;
         if version >= PROTOCOL_NAMED_FROM && (member_type.is_none() || protocol.is_none()) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
@@ -148,7 +150,8 @@ impl Groups {
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
-        let (of, now) = (MemberOf(&request.group_id, &request.member_id), ctx.now.monotonic);
+        let of = MemberOf(&request.group_id, &request.member_id);
+        let now = ctx.now.monotonic;
         if group.assignment_epoch() > member.epoch() && !member.is_revoking() {
             self.expect_join(ctx, of, member);
             return Err(ErrorCode::RebalanceInProgress);
@@ -186,7 +189,8 @@ impl Groups {
         let may_differ = self.topics_may_differ(&request.group_id, group);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &self.image };
         let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
-        // Members of the new protocol would notice new partitions, but there may be none.
+        // Check for topic changes here too. ConsumerGroupHeartbeat does so, but the group may have only classic
+        // members.
         let topics_differ = may_differ
             && group.epoch() == group.assignment_epoch()
             && Draft::of(&request.group_id, Some(group)).hash(view) != group.metadata_hash();
@@ -287,8 +291,8 @@ fn can_go_on(group: &ConsumerGroup, member: &Member) -> bool {
     group.taken_from(member).next().is_none()
 }
 
-/// The id of a member that a LeaveGroup removes. An administrator knows static members by their instance only, and may remove those
-/// of both protocols.
+/// The id of the member that a LeaveGroup removes. An administrator names static members only by instance id, and may
+/// remove members of both protocols.
 fn find_leaving(group: &ConsumerGroup, named: &MemberIdentity) -> Result<Str, ErrorCode> {
     let Some(instance) = &named.group_instance_id else {
         return group.member(&named.member_id).map(|_| named.member_id.clone()).ok_or(ErrorCode::UnknownMemberId);

@@ -75,7 +75,7 @@ fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     Assignment { topic_partitions: topics.collect() }
 }
 
-/// The answer about a group that cannot be described.
+/// The response entry for a group that cannot be described.
 pub(in crate::groups) fn rejected_description(
     group_id: &Str,
     error: ErrorCode,

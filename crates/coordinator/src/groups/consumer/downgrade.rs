@@ -15,7 +15,7 @@ use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use crate::groups::state::consumer::{Change, ConsumerGroup, Member, partitions_of};
 
 impl Draft<'_> {
-    /// Deletes everything that is stored of the group but its offsets.
+    /// Deletes all of the group's records except its offsets.
     pub fn dissolve(&mut self) {
         let members: Vec<Str> = self.group.members().map(|(id, _)| id.clone()).collect();
         members.iter().for_each(|id| self.remove_records(id));
@@ -63,8 +63,7 @@ impl Draft<'_> {
 }
 
 impl ConsumerGroup {
-    /// Whether the members' partitions need not change when this static member takes the place of
-    /// its predecessor.
+    /// Whether the joining static member can replace its predecessor without a rebalance.
     pub(in crate::groups) fn can_go_on_with(&self, joining: &JoinGroupRequest) -> bool {
         let predecessor = joining.group_instance_id.as_ref().and_then(|instance| self.static_member(instance));
         let subscription =
@@ -72,7 +71,7 @@ impl ConsumerGroup {
         let reads_the_same = predecessor.zip(subscription).is_some_and(|((_, member), subscription)| {
             BTreeSet::from_iter(self.topics_of(member)) == BTreeSet::from_iter(&subscription.topics)
         });
-        // A member that has left for now does not follow its target.
+        // A static member that has left temporarily does not reconcile, so its assignment may differ from its target.
         let has_target = |member: &Member| {
             let assigned = member.current.as_ref().map(|current| partitions_of(&current.assigned));
             assigned.as_ref() == member.target.as_deref()
@@ -109,7 +108,7 @@ fn to_classic_member(
 }
 
 impl Member {
-    /// The protocols of a member that speaks the classic one.
+    /// The supported protocols of a classic member. `None` for a member of the consumer protocol.
     pub(super) fn classic_protocols(&self) -> Option<&[ClassicProtocol]> {
         Some(&self.subscription.as_ref()?.classic_member_metadata.as_ref()?.supported_protocols)
     }

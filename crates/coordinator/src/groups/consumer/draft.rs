@@ -30,7 +30,7 @@ pub(in crate::groups) struct DecisionInputs<'a> {
     pub image: &'a MetadataImage,
 }
 
-/// Why a request is refused. Members of consumer groups are told the reason.
+/// Why a request is rejected. Members of consumer groups are told the reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::groups) struct Rejection {
     pub code: ErrorCode,
@@ -49,9 +49,9 @@ pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, ConsumerGroup>,
     pub records: Vec<Record>,
-    /// Whether members were removed that had partitions.
+    /// Whether the removed members owned partitions.
     pub has_orphans: bool,
-    /// Whether the stored group was compared with the metadata, and agrees with it.
+    /// Whether the group's topics were checked against the metadata and found unchanged.
     pub has_checked_topics: bool,
 }
 
@@ -107,14 +107,14 @@ impl<'a> Draft<'a> {
         topics::replica_racks(image, &self.group.subscribed_topics())
     }
 
-    /// Deletes the matches of a regular expression if no member has it.
+    /// Deletes the matches of a regular expression if no member subscribes to the expression.
     pub fn forget_if_unused(&mut self, pattern: Str) {
         if self.group.totals().patterns.count::<Str>(&pattern) == 0 && self.group.patterns.contains_key(&pattern) {
             self.write(Change::Pattern(pattern, None));
         }
     }
 
-    /// Finds the topics that match a regular expression now, of those that the caller may know of.
+    /// Resolves a regular expression to the matching topics that the caller is authorized to describe.
     pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Subscriber, pattern: Str) {
         // Every pattern that this or an earlier version has accepted compiles.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
@@ -126,9 +126,10 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Makes the target assignment of the group's epoch.
+    /// Computes the target assignment of the group's epoch.
     pub fn assign(&mut self, view: DecisionInputs<'_>, hints: AssignmentHints<'_>) {
-        let (assignor, counts) = (preferred_assignor(&self.group, view.config), self.partition_counts(view.image));
+        let assignor = preferred_assignor(&self.group, view.config);
+        let counts = self.partition_counts(view.image);
         let reached_in = |member_id: &Str| hints.reached_in(&self.id, member_id, view.now.monotonic);
         let candidates = candidates(&self.group, view.image, reached_in);
         let targets = assignor.assign(&candidates, &counts, &self.replica_racks(view.image));
@@ -142,7 +143,7 @@ impl<'a> Draft<'a> {
         self.finish_assignment(view.now.wall);
     }
 
-    /// Notes that the members' targets are those of the group's epoch.
+    /// Writes the assignment epoch, which marks the target assignment as complete for the group epoch.
     pub fn finish_assignment(&mut self, now: WallTime) {
         self.write(Change::AssignmentEpoch(Some(ConsumerGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.group.epoch(),
@@ -163,7 +164,8 @@ impl<'a> Draft<'a> {
             return;
         };
         let taken = self.group.taken_from(member).collect();
-        let (current, none) = (member.current.as_deref().cloned().unwrap_or_default(), Partitions::new());
+        let current = member.current.as_deref().cloned().unwrap_or_default();
+        let none = Partitions::new();
         let target = member.target.as_deref().unwrap_or(&none);
         let next = reconcile::next(&current, Goal { target, epoch, taken: &taken, owned });
         if next != current {
@@ -176,7 +178,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// The assignor that most members ask for, else the first of the settings.
+/// The assignor that most members request, or else the first configured assignor.
 pub(super) fn preferred_assignor(group: &ConsumerGroup, config: &CoordinatorConfig) -> Assignor {
     let mut votes: BTreeMap<&Str, usize> = BTreeMap::new();
     let subscriptions = group.members().filter_map(|(_, member)| member.subscription.as_ref());

@@ -19,7 +19,7 @@ use crate::groups::state::consumer::{
     Change, ConsumerGroup, Current, Held, JOINS, LEAVES_FOR_NOW, Member, partitions_of,
 };
 
-/// A member that has not listed its new partitions after this time is sent them again.
+/// An assignment is sent again if the member has not reported it as owned within this time.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The heartbeat of a member that joins or stays.
@@ -36,14 +36,15 @@ pub(in crate::groups) struct MemberHeartbeat<'a> {
     pub hints: AssignmentHints<'a>,
 }
 
-/// Handles a heartbeat: stores what has changed, makes a new assignment if needed, and moves the
-/// member towards its target. The answer has no heartbeat interval yet.
+/// Handles a heartbeat: stores what has changed, makes a new assignment if needed, and moves the member towards its
+/// target. The response has no heartbeat interval yet.
 pub(in crate::groups) fn beat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
 ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
-    let (request, id) = (beat.request, beat.member_id);
+    let request = beat.request;
+    let id = beat.member_id;
     admit(draft, view, beat)?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
     let has_changed = update(draft, beat);
@@ -66,8 +67,9 @@ pub(in crate::groups) fn beat(
     })
 }
 
-/// Whether the member sends an old epoch, or has not listed its new partitions in time. librdkafka drops an answer that is not there when its next heartbeat
-/// is due, and that heartbeat lists no partitions.
+/// Whether the member seems to have missed a response: it sends an old epoch, or has not reported its new partitions in
+/// time. librdkafka drops a response that has not arrived when the next heartbeat is due, and that heartbeat lists no
+/// partitions.
 fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
     if beat.request.member_epoch != epoch {
         return true;
@@ -77,7 +79,7 @@ fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoc
     beat.request.topic_partitions.is_none() && since.is_some_and(|since| view.now.monotonic >= since + NAMED_WITHIN)
 }
 
-/// Whether a member names other partitions than these.
+/// Whether the partitions that a member reports as owned differ from its assignment.
 pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) -> bool {
     let set = |topics: &[TopicPartitions]| -> BTreeSet<(Uuid, i32)> {
         topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index))).collect()
@@ -85,10 +87,10 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
     set(&given.topic_partitions) != set(named.unwrap_or_default())
 }
 
-/// Starts a new epoch if subscriptions or their topics have changed, and makes its target
-/// assignment. Regular expressions are matched again for `caller`, whose rights decide which
-/// topics the group may see. A group that waits for its assignment checks its topics only when the
-/// assignment is due, so that the cost of a join does not grow with all subscriptions.
+/// Starts a new epoch if subscriptions or their topics have changed, and makes its target assignment. Regular
+/// expressions are matched again for `caller`, whose permissions decide which topics the group may see. A group that
+/// waits for its assignment checks its topics only when the assignment is due, so that the cost of a join does not grow
+/// with all subscriptions.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
@@ -116,7 +118,7 @@ pub(super) fn follow(
     if has_changed || differs && !needs_assignment {
         draft.raise_epoch(hash);
     } else if differs {
-        // The epoch that waits for its assignment covers the change.
+        // The current epoch has no assignment yet, so the change needs no new epoch.
         draft.write_epoch(draft.group.epoch(), hash);
     }
     draft.has_checked_topics = draft.records.len() == written;
@@ -153,10 +155,11 @@ fn since_assignment(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// The heartbeat interval that a group wants: short while it settles, growing afterwards. A group
-/// without partitions gains nothing from a short one.
+/// The heartbeat interval that a group wants: short during a rebalance, and growing afterwards. A group without
+/// partitions gains nothing from a short interval.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
-    let (members, oldest_classic) = (group.size(), group.totals().classic_epochs.keys().next());
+    let members = group.size();
+    let oldest_classic = group.totals().classic_epochs.keys().next();
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
         true => Duration::MAX,
@@ -176,7 +179,8 @@ pub(super) fn assignment(held: &Held) -> Assignment {
 
 /// Makes sure that the sender is a member or may become one.
 fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>) -> Result<(), Rejection> {
-    let (request, id) = (beat.request, beat.member_id);
+    let request = beat.request;
+    let id = beat.member_id;
     let owned = request.topic_partitions.as_deref();
     let known = draft.group.member(id);
     if request.member_epoch == JOINS && known.is_none() {
@@ -196,7 +200,7 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
     };
     member.check_epoch(request.member_epoch, owned)?;
     if request.member_epoch == JOINS && member.epoch() == LEAVES_FOR_NOW {
-        // A static member that left for now is back under the same id.
+        // A static member that left temporarily rejoins with the same member id.
         let current = member.current.clone();
         start_over(draft, id, current.as_deref());
     }
@@ -208,7 +212,8 @@ pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Rejection {
     Rejection::new(ErrorCode::FencedInstanceId, message)
 }
 
-/// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
+/// Admits a member with an unknown member id. The member replaces a static member with the same instance id that has
+/// left temporarily or uses the classic protocol.
 fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else { return check_space(draft, view) };
@@ -234,7 +239,7 @@ pub(super) fn check_space(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result
     Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message))
 }
 
-/// Gives a static member's place and partitions to its next process.
+/// Moves a static member's subscription and assignment to its new member id.
 pub(super) fn replace(draft: &mut Draft<'_>, old_id: &Str, new_id: &Str) {
     let Some(old) = draft.group.member(old_id).cloned() else { return };
     draft.remove_records(old_id);
@@ -243,14 +248,14 @@ pub(super) fn replace(draft: &mut Draft<'_>, old_id: &Str, new_id: &Str) {
     start_over(draft, new_id, old.current.as_deref());
 }
 
-/// The member keeps its partitions and goes through all epochs again.
+/// Resets the member epoch to 0. The member keeps its partitions.
 fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });
 }
 
-/// Stores what the request says about the member; fields that it leaves out stay. Returns whether
-/// the subscription has changed.
+/// Stores the member metadata from the request; omitted fields keep their values. Returns whether the subscription has
+/// changed.
 fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let before = draft.group.member(beat.member_id).and_then(|member| member.subscription.clone());
@@ -279,7 +284,7 @@ fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     note(draft, beat.member_id, before.as_deref(), after)
 }
 
-/// The subscription of a member that has said nothing yet.
+/// The initial metadata of a new member, with all optional fields unset.
 pub(super) fn nothing_known() -> ConsumerGroupMemberMetadataValue {
     ConsumerGroupMemberMetadataValue {
         instance_id: None,
@@ -309,7 +314,8 @@ pub(super) fn note(
     before: Option<&ConsumerGroupMemberMetadataValue>,
     after: ConsumerGroupMemberMetadataValue,
 ) -> bool {
-    let (names, pattern) = (&after.subscribed_topic_names, &after.subscribed_topic_regex);
+    let names = &after.subscribed_topic_names;
+    let pattern = &after.subscribed_topic_regex;
     let rack = |member: &ConsumerGroupMemberMetadataValue| member.rack_id.clone().unwrap_or_default();
     let has_changed = match before {
         Some(before) => {

@@ -11,7 +11,7 @@ const LATE: Duration = Duration::from_millis(500);
 /// State outside the log that influences the next assignment.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct AssignmentHints<'a> {
-    /// The member that sends this request. It gets free partitions at once.
+    /// The member that sends this request. The sender can get unowned partitions immediately.
     pub sender: &'a Str,
     pub timers: &'a MemberTimers,
     /// Whether a departed member's partitions are still unassigned.

@@ -8,7 +8,7 @@ use super::draft::Draft;
 use super::heartbeat::fenced;
 use crate::groups::state::consumer::{Current, Held, LEAVES_FOR_NOW, MemberState};
 
-/// Lets a member leave. A static member that will be back keeps its partitions while its session lasts.
+/// Handles a leave request. A static member that leaves temporarily keeps its partitions until its session expires.
 pub(in crate::groups) fn leave(
     draft: &mut Draft<'_>,
     request: &ConsumerGroupHeartbeatRequest,

@@ -9,18 +9,18 @@ use crate::groups::state::consumer::{Current, Held, MemberState};
 /// A member's target, and what limits its next step.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Goal<'a> {
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub target: &'a Partitions,
     /// The target assignment's epoch.
     pub epoch: i32,
-    /// What other members have or are still giving up.
+    /// Partitions that other members own or are still revoking.
     pub taken: &'a BTreeSet<(Uuid, i32)>,
     /// The partitions that the member reports as its own. `None` if its heartbeat lists none.
     pub owned: Option<&'a [TopicPartitions]>,
 }
 
-/// Takes a member one step towards its target, or leaves it as it is. It gives up partitions before it gets others, and gets
-/// only what nobody else has.
+/// Moves a member one step towards its target assignment, if possible. The member revokes partitions before it gets new
+/// ones, and gets only partitions that no other member owns.
 pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch => member.clone(),
@@ -33,7 +33,8 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
 
 fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     let is_wanted = |topic: &Uuid, index: i32| goal.target.get(topic).is_some_and(|target| target.contains(&index));
-    let (mut assigned, mut revoking) = (Held::new(), Held::new());
+    let mut assigned = Held::new();
+    let mut revoking = Held::new();
     for (topic, partitions) in &member.assigned {
         for (index, since) in partitions {
             let part = if is_wanted(topic, *index) { &mut assigned } else { &mut revoking };
@@ -65,7 +66,7 @@ fn with(member: &Current, epoch: i32, state: MemberState, assigned: Held, revoki
     Current { epoch, previous_epoch, state, assigned, revoking }
 }
 
-/// Whether the member still has any of these partitions. If it does not say what it has, it may have all.
+/// Whether the member still owns any partition in `held`. Assumed true if the heartbeat has no list of partitions.
 fn owns_any(owned: Option<&[TopicPartitions]>, held: &Held) -> bool {
     let Some(owned) = owned else { return true };
     let is_held = |topic: &TopicPartitions| {
@@ -74,7 +75,7 @@ fn owns_any(owned: Option<&[TopicPartitions]>, held: &Held) -> bool {
     owned.iter().any(is_held)
 }
 
-/// Whether the member lists its partitions, and all of them are among these.
+/// Whether the member reports its owned partitions, and all of them are in `held`.
 pub(super) fn owns_only(owned: Option<&[TopicPartitions]>, held: &Held) -> bool {
     let is_held = |topic: &TopicPartitions| {
         let held = held.get(&topic.topic_id);
@@ -125,18 +126,18 @@ mod tests {
             (i32, MemberState, &'a [(i32, i32)], &'a [(i32, i32)]),
         );
         let cases: &[Case<'_>] = &[
-            // It has to give up 1, and says nothing.
+            // The member must revoke partition 1, and does not report what it owns.
             (Stable, &[], &[0, 2], &[], None, (5, Unrevoked, &[(0, 3)], &[(1, 5)])),
-            // It has given up 1 already.
+            // The member has already revoked partition 1.
             (Stable, &[], &[0, 2], &[], Some(&[0]), (7, Stable, &[(0, 3), (2, 7)], &[])),
-            // Somebody else still has 2.
+            // Another member still owns partition 2.
             (Stable, &[], &[0, 1, 2], &[2], None, (7, Unreleased, &[(0, 3), (1, 5)], &[])),
             (Unreleased, &[], &[0, 1, 2], &[], None, (7, Stable, &[(0, 3), (1, 5), (2, 7)], &[])),
-            // It still has 8, or may have it.
+            // The member still owns partition 8, or may own it.
             (Unrevoked, &[8], &[0, 1], &[], Some(&[0, 1, 8]), (5, Unrevoked, &[(0, 3), (1, 5)], &[(8, 4)])),
             (Unrevoked, &[8], &[0, 1], &[], None, (5, Unrevoked, &[(0, 3), (1, 5)], &[(8, 4)])),
             (Unrevoked, &[8], &[0, 1], &[], Some(&[0, 1]), (7, Stable, &[(0, 3), (1, 5)], &[])),
-            // It has given up 8, and the target has changed: now it has to give up 1.
+            // The member has revoked partition 8, but the new target requires revoking partition 1.
             (Unrevoked, &[8], &[0], &[], Some(&[0, 1]), (6, Unrevoked, &[(0, 3)], &[(1, 5)])),
         ];
         for (state, revoking, target, taken, owned, (epoch, next, assigned, still_revoking)) in cases {

@@ -24,16 +24,15 @@ use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
-/// The delay before checking that a late member is gone. If the log refused the removal, it is
-/// repeated; otherwise the member would keep its partitions forever.
+/// The delay before checking that a timed-out member is gone. A removal that the log rejected is retried, because the
+/// member would otherwise keep its partitions forever.
 const CHECKED_AFTER: Duration = Duration::from_secs(1);
 
-/// A group, if it is a consumer group.
+/// Looks up a consumer group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn consumer_group<'a>(state: &'a State, group_id: &str) -> Option<&'a ConsumerGroup> {
     state.group(group_id)?.consumer.as_deref().filter(|group| group.exists())
 }
 
-/// A heartbeat's answer with an error.
 pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<Str>) -> ConsumerGroupHeartbeatResponse {
     ConsumerGroupHeartbeatResponse {
         error_code: error.code(),
@@ -99,11 +98,12 @@ impl Groups {
             self.topic_changes.mark_checked(&draft.id);
         }
         let session = ctx.config.consumer.session_timeout(&image, group_id);
-        let (of, now) = (MemberOf(&draft.id, &member_id), ctx.now.monotonic);
+        let of = MemberOf(&draft.id, &member_id);
+        let now = ctx.now.monotonic;
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         let unnamed_since = self.unnamed_since(&draft, &member_id, request.topic_partitions.as_deref(), &reply, now);
-        let (wanted, configured) =
-            (wanted_interval(&draft.group, view), ctx.config.consumer.heartbeat_interval(&image, group_id));
+        let wanted = wanted_interval(&draft.group, view);
+        let configured = ctx.config.consumer.heartbeat_interval(&image, group_id);
         reply.heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
         self.member_timers.note_unnamed(of, unnamed_since);
         self.time_revocation(ctx, &draft, &member_id, before.as_ref());
@@ -127,19 +127,19 @@ impl Groups {
         if reply.assignment.is_some() {
             return Some(now);
         }
-        // Its list may predate an answer that it missed.
+        // The member may have missed our last response, so its list of owned partitions can be stale.
         match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
             Some(response) => response.unnamed_since,
             None => named.map(|_| now),
         }
     }
 
-    /// What an assignment at this member's request may depend on.
+    /// The in-memory inputs of an assignment that is computed during a request from `sender`.
     pub(super) fn hints<'a>(&'a self, group_id: &str, sender: &'a Str) -> AssignmentHints<'a> {
         AssignmentHints { sender, timers: &self.member_timers, has_orphans: self.orphaned.contains(group_id) }
     }
 
-    /// Clears the group's orphan mark once the newest epoch has its assignment.
+    /// Removes the group from `orphaned` once the group epoch has its target assignment.
     pub(super) fn forget_orphans(&mut self, draft: &Draft<'_>) {
         if draft.group.epoch() == draft.group.assignment_epoch() {
             self.orphaned.remove(&draft.id);
@@ -181,7 +181,8 @@ impl Groups {
     ) {
         let default = ctx.config.consumer.session_timeout(&self.image, group_id);
         for (member_id, member) in group.members() {
-            let (of, now) = (MemberOf(group_id, member_id), ctx.now.monotonic);
+            let of = MemberOf(group_id, member_id);
+            let now = ctx.now.monotonic;
             let session = member.classic_session_timeout().unwrap_or(default);
             self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
             if member.is_revoking() && !member.is_classic() {
@@ -215,12 +216,12 @@ impl Groups {
         self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
-    /// Restarts the timer of a member that was just removed, in case the log refuses the removal.
+    /// Restarts the timer of a member that was just removed, in case the log rejects the removal.
     pub(in crate::groups) fn check_again(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, wait: Wait) {
         self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, CHECKED_AFTER);
     }
 
-    /// Starts a consumer group. If there is a classic group of this name, its members come along (KIP-848).
+    /// Creates a consumer group. A classic group of the same name is upgraded with its members (KIP-848).
     fn become_consumer_group(&self, view: DecisionInputs<'_>, group_id: &Str) -> Result<Draft<'static>, Rejection> {
         let mut draft = Draft::of(group_id, None);
         let Some(classic) = self.classic.get(group_id).filter(|classic| classic.is_in_use()) else { return Ok(draft) };
@@ -233,7 +234,8 @@ impl Groups {
         }
         let changes = upgrade::changes_from(classic, view.image).map_err(reject)?;
         changes.into_iter().for_each(|change| draft.write(change));
-        let (epoch, metadata_hash) = (draft.group.assignment_epoch(), draft.hash(view));
+        let epoch = draft.group.assignment_epoch();
+        let metadata_hash = draft.hash(view);
         draft.write(Change::Epoch(Some(ConsumerGroupMetadataValue { epoch, metadata_hash })));
         if draft.group.size() > view.config.consumer.max_size {
             return Err(reject("the group size exceeds the consumer group maximum size"));
@@ -257,8 +259,8 @@ impl Groups {
         draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
     }
 
-    /// Writes what is left of a group after members have gone. If all others speak the classic protocol, it becomes a classic
-    /// group.
+    /// Writes a group's records after members have left. If all remaining members use the classic protocol, the group
+    /// is downgraded to a classic group where possible.
     pub(in crate::groups) fn settle(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
         if draft.has_orphans {
             self.orphaned.insert(draft.id.clone());
@@ -270,8 +272,8 @@ impl Groups {
         self.become_classic_group(ctx, draft, None);
     }
 
-    /// Downgrades the group if its last member of the new protocol is a static one that now joins
-    /// with the classic protocol. This happens before the join is handled. Returns whether it did.
+    /// Downgrades the group if its last member of the new protocol is a static one that now joins with the classic
+    /// protocol. This happens before the join is handled. Returns whether the group is now classic.
     pub(in crate::groups) fn becomes_classic_group(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -287,9 +289,8 @@ impl Groups {
         self.classic.contains_key(&request.group_id)
     }
 
-    /// Converts a consumer group to a classic one, unless the settings forbid it. The group then
-    /// rebalances, except when a static member replaces its predecessor (`joining`): that member is
-    /// answered first.
+    /// Converts a consumer group to a classic one, unless the settings forbid it. The group then rebalances, except
+    /// when a static member replaces its predecessor (`joining`): that member gets its response first.
     fn become_classic_group(
         &mut self,
         ctx: &mut EventContext<'_>,

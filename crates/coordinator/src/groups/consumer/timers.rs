@@ -41,12 +41,12 @@ pub(in crate::groups) struct MemberTimers {
     last_responses: HashMap<Str, BTreeMap<Str, LastResponse>>,
 }
 
-/// What the coordinator has to remember of its last answer to a member's heartbeat.
+/// What the coordinator has to remember of its last response to a member's heartbeat.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct LastResponse {
     pub pace: Pace,
-    /// When a member of a consumer group was given partitions that it has not named since. It may
-    /// have missed that answer.
+    /// When a consumer group member was sent partitions that it has not yet reported as owned. The member may have
+    /// missed that response.
     pub unnamed_since: Option<MonotonicTime>,
 }
 
@@ -55,7 +55,7 @@ pub(in crate::groups) struct LastResponse {
 pub(in crate::groups) struct MemberOf<'a>(pub &'a Str, pub &'a Str);
 
 impl MemberTimers {
-    /// Starts a wait, or restarts it if it is running.
+    /// Starts or restarts one of a member's timers.
     pub fn restart(
         &mut self,
         deadlines: &mut Deadlines<Timer>,
@@ -65,7 +65,8 @@ impl MemberTimers {
         lasts: Duration,
     ) {
         self.cancel(deadlines, of, wait);
-        let (MemberOf(group, member), ends) = (of, now + lasts);
+        let MemberOf(group, member) = of;
+        let ends = now + lasts;
         deadlines.set(ends, group, Timer::Member(member.clone(), wait));
         self.groups.entry(group.clone()).or_default().insert((member.clone(), wait), ends);
     }
@@ -74,7 +75,7 @@ impl MemberTimers {
         self.groups.get(group).is_some_and(|waits| waits.contains_key(&(member.clone(), wait)))
     }
 
-    /// Notes a heartbeat, and returns the time until the member's next one (see [`Pace::after`]).
+    /// Records a heartbeat, and returns the time until the member's next one (see [`Pace::after`]).
     pub fn next_interval_ms(
         &mut self,
         of: MemberOf<'_>,
@@ -89,7 +90,7 @@ impl MemberTimers {
         pace.interval_ms()
     }
 
-    /// Sets [`LastResponse::unnamed_since`] of a member whose heartbeat was noted.
+    /// Sets [`LastResponse::unnamed_since`] of a member whose heartbeat was recorded.
     pub fn note_unnamed(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
         if let Some(response) = self.last_responses.get_mut(group).and_then(|responses| responses.get_mut(member)) {
             response.unnamed_since = since;
@@ -110,7 +111,7 @@ impl MemberTimers {
         }
     }
 
-    /// Cancels all waits of a member that is gone, and forgets its last answer.
+    /// Cancels all timers of a removed member, and forgets the last response to the member.
     pub fn forget(&mut self, deadlines: &mut Deadlines<Timer>, of: MemberOf<'_>) {
         for wait in [Wait::Session, Wait::Revocation, Wait::Join, Wait::Sync] {
             self.cancel(deadlines, of, wait);
@@ -123,7 +124,7 @@ impl MemberTimers {
         }
     }
 
-    /// Forgets everything. The deadlines are dropped elsewhere.
+    /// Clears the state of all members. The shard clears its `Deadlines` separately.
     pub fn clear(&mut self) {
         self.groups.clear();
         self.last_responses.clear();

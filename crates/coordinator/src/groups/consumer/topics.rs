@@ -1,4 +1,4 @@
-//! Which topics a group reads: names, regular expressions, and how to notice that something about them has changed.
+//! Resolves regular expressions to topics, and hashes a group's topics to detect metadata changes.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
 use crate::groups::Subscriber;
 
-/// The topics that match, of those that the member may know of.
+/// The matching topics that the subscriber is authorized to describe.
 pub(super) fn matching(image: &MetadataImage, subscriber: &Subscriber, pattern: &ClientPattern) -> Vec<Str> {
     let Subscriber { caller, authorizer } = subscriber;
     let names = image.topic_ids.keys().filter(|name| pattern.matches(name));
@@ -18,8 +18,8 @@ pub(super) fn matching(image: &MetadataImage, subscriber: &Subscriber, pattern: 
     names.map(|name| Str::copy_from(name)).collect()
 }
 
-/// A number that changes when one of the topics is created, deleted, made again or grows. It is stored with a group, so it has
-/// to stay the same in later versions: FNV-1a of each name, id and number of partitions.
+/// A hash that changes when one of the topics is created, deleted, recreated or gets more partitions. The hash is
+/// stored with the group, so the algorithm must never change: FNV-1a of each name, id and partition count.
 pub(in crate::groups) fn hash(image: &MetadataImage, names: &BTreeSet<Str>) -> i64 {
     const START: u64 = 0xcbf2_9ce4_8422_2325;
     let existing = names.iter().filter_map(|name| Some((name, image.topic_by_name(name)?)));

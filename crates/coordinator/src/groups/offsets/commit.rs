@@ -21,8 +21,8 @@ pub(crate) enum Keep {
     Nothing,
 }
 
-/// Decides the commit of a sender that may commit: a record for each offset, or an error if its metadata is too large, or if
-/// `check` refuses the partition. `check` also says what is stored of an accepted offset.
+/// Decides an offset commit whose sender is already validated. Each offset gets a record, or an error if its metadata
+/// is too large or `check` rejects the partition. `check` also selects what is stored.
 pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
@@ -81,7 +81,7 @@ fn committed(
     value
 }
 
-/// The answer to a commit that failed as a whole.
+/// The response to a commit that failed as a whole.
 pub(crate) fn rejected_commit(request: &OffsetCommitRequest, error: ErrorCode) -> OffsetCommitResponse {
     respond(request, |_, _| error)
 }

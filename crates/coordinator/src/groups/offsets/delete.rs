@@ -13,14 +13,15 @@ use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
 use crate::runtime::DeletedTopic;
 
 /// Tombstones for single offsets, except of topics that the group is subscribed to (KIP-496). An offset that does not
-/// exist is not an error. One that an open transaction has written is not stored when the transaction ends.
+/// exist is not an error. A pending offset of an open transaction is discarded when the transaction ends.
 pub(crate) fn decide_delete_offsets(
     stored: &Stored,
     request: &OffsetDeleteRequest,
     is_subscribed: impl Fn(&Str) -> bool,
 ) -> Outcome<OffsetDeleteResponse> {
     let group = &request.group_id;
-    let (mut records, mut topics) = (Vec::new(), Vec::with_capacity(request.topics.len()));
+    let mut records = Vec::new();
+    let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let error = if is_subscribed(&topic.name) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
         let offsets = stored.state().group(group).and_then(|stored| stored.offsets.get(&topic.name));
@@ -41,7 +42,7 @@ pub(crate) fn decide_delete_offsets(
     Outcome { records, reply: OffsetDeleteResponse { topics, ..OffsetDeleteResponse::default() } }
 }
 
-/// The answer to an OffsetDelete that failed as a whole.
+/// The response to an OffsetDelete that failed as a whole.
 pub(crate) fn rejected_delete(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }
@@ -66,30 +67,38 @@ pub(crate) fn decide_delete_topics(
     deleted: &[DeletedTopic],
     is_meant: &dyn Fn(&Str) -> bool,
 ) -> Vec<Record> {
-    let is_of =
-        |topic: &DeletedTopic, value: &OffsetCommitValue| value.topic_id.is_zero() || value.topic_id == topic.id;
     let mut gone = BTreeSet::new();
     let mut by_name: BTreeMap<&Str, Vec<&DeletedTopic>> = BTreeMap::new();
     for topic in deleted {
         by_name.entry(&topic.name).or_default().push(topic);
         for (group_id, group) in stored.state().readers_of(&topic.name).filter(|(id, _)| is_meant(id)) {
             let partitions = group.offsets.get(&topic.name).into_iter().flatten();
-            gone.extend(
-                partitions.filter(|(_, value)| is_of(topic, value)).map(|(at, _)| (group_id, &topic.name, *at)),
-            );
+            for (partition, value) in partitions {
+                if belongs_to(value, topic) {
+                    gone.insert((group_id, &topic.name, *partition));
+                }
+            }
         }
     }
-    let is_gone = |name: &Str, value| by_name.get(name).into_iter().flatten().any(|topic| is_of(topic, value));
-    let pending = pending_offsets(stored).filter(|(group, topic, _, value)| is_meant(group) && is_gone(topic, value));
-    gone.extend(pending.map(|(group, topic, partition, _)| (group, topic, partition)));
+    for (group_id, name, partition, value) in pending_offsets(stored) {
+        let Some(topics) = by_name.get(name) else { continue };
+        if is_meant(group_id) && topics.iter().any(|topic| belongs_to(value, topic)) {
+            gone.insert((group_id, name, partition));
+        }
+    }
     gone.into_iter().map(|(group, topic, partition)| offset_tombstone(group, topic, partition)).collect()
+}
+
+/// Whether an offset was committed for this topic id, or without a topic id.
+fn belongs_to(offset: &OffsetCommitValue, topic: &DeletedTopic) -> bool {
+    offset.topic_id.is_zero() || offset.topic_id == topic.id
 }
 
 pub(super) fn offset_tombstone(group: &Str, topic: &Str, partition: i32) -> Record {
     Record::Offset { group: group.clone(), topic: topic.clone(), partition, value: None }
 }
 
-/// Tombstones for everything that is stored of a group besides its offsets.
+/// Tombstones for all of a group's records except its offsets.
 pub(super) fn group_tombstones(group: &Str, stored: &StoredGroup) -> Vec<Record> {
     let mut draft = Draft::of(group, stored.consumer.as_deref());
     if stored.consumer.is_some() {

@@ -20,12 +20,12 @@ pub(crate) enum Retention<'a> {
     Subscribed(&'a BTreeSet<Str>),
     /// The group only stores offsets: retention starts at each commit.
     Unmanaged,
-    /// It is not known which offsets are needed: none expires.
+    /// The group's subscriptions are unknown, so no offset expires.
     Kept,
 }
 
-/// Tombstones for a group's expired offsets, and for the group itself when nothing is left of it. What an open transaction
-/// may change (`pending`, by topic and partition) stays, and with it the group.
+/// Tombstones for a group's expired offsets, and for the group itself if it is empty and has no offsets left. Offsets
+/// that an open transaction may change (`pending`) are kept, and so is their group.
 pub(crate) fn decide_expiry(
     config: &CoordinatorConfig,
     now: WallTime,
@@ -60,7 +60,7 @@ fn is_expired(
         Retention::Subscribed(_) | Retention::Kept => return false,
     };
     if value.expire_timestamp >= 0 {
-        // Committed with a retention of its own (OffsetCommit 2 to 4).
+        // The commit specified its own retention time (OffsetCommit versions 2 to 4).
         return now.0 >= value.expire_timestamp;
     }
     now.0.saturating_sub(since_ms) >= config.offsets_retention_ms

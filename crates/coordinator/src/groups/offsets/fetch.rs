@@ -10,7 +10,7 @@ use crate::groups::{RecordKey, State, Stored, StoredGroup};
 /// The offset of a partition for which none is committed.
 const NO_OFFSET: i64 = -1;
 
-/// Answers the offsets asked for, or all of the group. A missing offset is not an error.
+/// Returns the requested offsets, or all offsets of the group. A missing offset is not an error.
 pub(crate) fn fetch(state: &State, request: &OffsetFetchRequestGroup) -> OffsetFetchResponseGroup {
     let stored = state.group(&request.group_id);
     let topics = match &request.topics {
@@ -43,7 +43,7 @@ pub(crate) fn fetch_stable(stored: &Stored, request: &OffsetFetchRequestGroup) -
     fetched
 }
 
-/// The answer to a fetch that failed as a whole.
+/// The response to a fetch that failed as a whole.
 pub(crate) fn rejected_fetch(group_id: &Str, error: ErrorCode) -> OffsetFetchResponseGroup {
     OffsetFetchResponseGroup { group_id: group_id.clone(), topics: Vec::new(), error_code: error.code() }
 }

@@ -15,7 +15,7 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 
 use crate::groups::{Record, Stored, Subject};
 
-/// Records to write, and the answer to send once they are committed.
+/// Records to write, and the response to send once they are committed.
 #[derive(Debug)]
 pub(crate) struct Outcome<R> {
     pub records: Vec<Record>,
@@ -25,7 +25,7 @@ pub(crate) struct Outcome<R> {
 /// Group, topic, partition and value of an offset.
 type PendingOffset<'a> = (&'a Str, &'a Str, i32, &'a OffsetCommitValue);
 
-/// Offsets that open transactions may store. Several may be of the same partition.
+/// The uncommitted offsets of open transactions. A partition may occur more than once.
 pub(crate) fn pending_offsets(stored: &Stored) -> impl Iterator<Item = PendingOffset<'_>> {
     stored.pending().filter_map(as_offset)
 }

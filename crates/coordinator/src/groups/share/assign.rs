@@ -8,12 +8,12 @@ use crate::groups::consumer_protocol::Partitions;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader<'a> {
     pub topics: &'a BTreeSet<Uuid>,
-    /// Its part of the last target assignment.
+    /// The member's part of the last target assignment.
     pub target: Option<&'a Partitions>,
 }
 
-/// Kafka's assignor `simple`: every partition has a reader, and every member a partition if its topics have any. Members keep
-/// what they have where that costs no balance. `counts` are the topics' partitions.
+/// Kafka's `simple` assignor: every partition gets a member, and every member gets a partition if its topics have any.
+/// Members keep their partitions where balance allows. `counts` has each topic's partition count.
 pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
     let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
     let mut holders: BTreeMap<(Uuid, i32), Vec<usize>> = BTreeMap::new();
@@ -40,9 +40,9 @@ pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Ve
     assigned
 }
 
-/// Gives each member that has nothing one of the partitions with the fewest readers.
+/// Assigns each member without partitions to one of the partitions with the fewest members.
 fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, assigned: &mut [Partitions]) {
-    // For each topic, its partitions with the number of their further readers.
+    // Each topic's partitions, ordered by how many additional members share them.
     let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> =
         counts.iter().map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect())).collect();
     for (reader, given) in readers.iter().zip(assigned).filter(|(_, given)| given.is_empty()) {

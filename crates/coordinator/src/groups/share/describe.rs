@@ -50,7 +50,7 @@ fn describe_member(id: &Str, member: &ShareMember, image: &MetadataImage) -> Des
     }
 }
 
-/// Topics that were deleted are left out.
+/// Converts partitions to the response's format, omitting deleted topics.
 fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     let existing = partitions.iter().filter_map(|(id, indexes)| Some((id, image.topic(TopicId(*id))?, indexes)));
     let topics = existing.map(|(topic_id, topic, indexes)| TopicPartitions {
@@ -61,7 +61,6 @@ fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     Assignment { topic_partitions: topics.collect() }
 }
 
-/// The answer about a group that cannot be described.
 pub(in crate::groups) fn rejected_share_description(
     group_id: &Str,
     error: ErrorCode,

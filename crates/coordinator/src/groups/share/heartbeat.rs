@@ -33,7 +33,7 @@ pub(super) struct Draft<'a> {
     pub now: WallTime,
 }
 
-/// Checks what does not depend on the group.
+/// Validates the request fields that do not depend on the group's state.
 pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejection> {
     let is_blank = |text: &str| text.trim().is_empty();
     let message = if is_blank(&request.member_id) {
@@ -58,8 +58,9 @@ impl Draft<'_> {
         self.records.push(Record::Share { group: self.id.clone(), change });
     }
 
-    /// Takes the heartbeat of a member that joins or goes on. Returns its new partitions if it does not know them. `interval` is the
-    /// least time between two assignments, and `topics_differ` whether the group's topics have changed.
+    /// Applies the heartbeat of a joining or existing member. Returns the assignment if the member may not have it yet.
+    /// `interval` is the minimum time between two assignments, and `topics_differ` says whether the group's topics have
+    /// changed.
     pub fn beat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
@@ -84,8 +85,9 @@ impl Draft<'_> {
         }
         self.follow(has_subscribed || topics_differ, interval);
         let member = self.group.member(id).cloned().unwrap_or_default();
-        let (epoch, before) = (self.group.assignment_epoch(), member.current.clone().unwrap_or_default());
-        // A member that says everything, or sends an earlier epoch, may have lost the last answer.
+        let epoch = self.group.assignment_epoch();
+        let before = member.current.clone().unwrap_or_default();
+        // A member that sends a full request or an earlier epoch may have missed the last response.
         let says_all = request.member_epoch == JOINS || request.subscribed_topic_names.is_some();
         let may_have_missed = says_all || request.member_epoch != before.epoch;
         if !may_have_missed && before.epoch == epoch && !self.is_behind() {
@@ -102,8 +104,8 @@ impl Draft<'_> {
         Ok(is_new.then_some(partitions))
     }
 
-    /// What a member may read now. Until the next assignment, it has to do without topics that are deleted, or that it does not
-    /// subscribe to any more.
+    /// The partitions that a member may read now. While a new assignment is pending, deleted and unsubscribed topics
+    /// are removed from the old target.
     fn partitions_of(&self, member: &ShareMember) -> Partitions {
         let mut partitions = member.target.as_deref().cloned().unwrap_or_default();
         if self.is_behind() {
@@ -123,7 +125,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Notes what a member subscribes to. Returns whether that has changed.
+    /// Stores a member's metadata. Returns whether its subscribed topics have changed.
     fn subscribe(&mut self, request: &ShareGroupHeartbeatRequest, origin: &Origin) -> bool {
         let before = self.group.member(&request.member_id).and_then(|member| member.subscription.clone());
         let mut after = before.as_deref().cloned().unwrap_or_else(|| ShareGroupMemberMetadataValue {
@@ -138,7 +140,8 @@ impl Draft<'_> {
             after.subscribed_topic_names.sort();
             after.subscribed_topic_names.dedup();
         }
-        (after.client_id, after.client_host) = (origin.client_id.detached(), origin.client_host.detached());
+        after.client_id = origin.client_id.detached();
+        after.client_host = origin.client_host.detached();
         let has_changed =
             before.as_ref().is_none_or(|before| before.subscribed_topic_names != after.subscribed_topic_names);
         if before.as_deref() != Some(&after) {
@@ -151,19 +154,19 @@ impl Draft<'_> {
         hash_topics(self.image, &self.group.subscribed_topics())
     }
 
-    /// Notes what has become of the group's topics. Returns whether that needs a new epoch.
+    /// Records changes to the group's topics. Returns whether they require a new epoch.
     pub fn check_topics(&mut self) -> bool {
         self.note_created_partitions();
         !self.records.is_empty() || !self.is_behind() && self.hash() != self.group.metadata_hash()
     }
 
-    /// Starts an epoch after a change, and makes its assignment when that is due. The topics are
-    /// looked at only then, so that a join does not cost as much as all subscriptions.
+    /// Bumps the group epoch after a change, and computes the target assignment when it is due. Topics are hashed only
+    /// then, so that the cost of a join does not grow with the group's subscriptions.
     fn follow(&mut self, has_changed: bool, interval: Duration) {
         let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
         let hash = if is_due { self.hash() } else { self.group.metadata_hash() };
         if has_changed || hash != self.group.metadata_hash() {
-            // The epoch that waits for its assignment covers a change of the topics.
+            // A change of topics alone needs no new epoch, because the current epoch has no assignment yet.
             self.write_epoch(self.group.epoch() + i32::from(has_changed), hash);
         }
         self.assign_if_due(interval);
@@ -188,19 +191,19 @@ impl Draft<'_> {
         self.group.epoch() > self.group.assignment_epoch()
     }
 
-    /// How long members still have to wait for the newest epoch's assignment. `None` if it is there.
+    /// The time until the group epoch's assignment is due. `None` if that assignment exists.
     pub fn assignment_in(&self, interval: Duration) -> Option<Duration> {
         self.is_behind().then(|| interval.saturating_sub(self.since_assignment()))
     }
 
-    /// If the clock was set back, the last assignment is taken for old.
+    /// The time since the last assignment, or `Duration::MAX` if the clock was set back.
     pub fn since_assignment(&self) -> Duration {
         let assigned_at = self.group.assigned_at_ms();
         u64::try_from(self.now.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
     }
 
-    /// Makes the newest epoch's assignment. Members that come soon after an assignment share the next one: each costs as many
-    /// records as there are members.
+    /// Computes the group epoch's target assignment if it is due. Joins soon after an assignment are batched into the
+    /// next one, because an assignment can write a record for every member.
     fn assign_if_due(&mut self, interval: Duration) {
         if self.assignment_in(interval) != Some(Duration::ZERO) {
             return;
@@ -213,7 +216,7 @@ impl Draft<'_> {
         })));
     }
 
-    /// What the assignor changes.
+    /// Runs the assignor, and returns a record for each member whose target has changed.
     fn targets(&self) -> Vec<ShareChange> {
         let id_of = |name: &Str| self.image.topic_by_name(name).map(|topic| topic.id.0);
         let topics = |member: &ShareMember| -> BTreeSet<Uuid> { member.topics().iter().filter_map(id_of).collect() };
@@ -236,9 +239,11 @@ impl Draft<'_> {
 }
 
 impl ShareMember {
-    /// The epoch before is accepted from a member that lost the answer with the new one.
+    /// Validates a heartbeat's member epoch. The previous epoch is accepted, because the member may have missed the
+    /// response with the new epoch.
     fn check_epoch(&self, epoch: i32) -> Result<(), Rejection> {
-        let (known, previous) = (self.epoch(), self.current.as_ref().map_or(0, |current| current.previous_epoch));
+        let known = self.epoch();
+        let previous = self.current.as_ref().map_or(0, |current| current.previous_epoch);
         if epoch == JOINS || epoch == known || epoch < known && epoch == previous {
             return Ok(());
         }

@@ -1,4 +1,5 @@
-//! Share groups (KIP-932): members divide the records of their topics, not the partitions. Several members may read a partition.
+//! Share groups (KIP-932): members divide the records of their topics, not the partitions. Several members may read a
+//! partition.
 //!
 //! Like consumer groups, they are durable as a whole. They are simpler, because no member has to
 //! revoke a partition before another member gets it: with its next heartbeat, each member has what

@@ -17,12 +17,11 @@ use crate::groups::{EventContext, Groups, Reply, ShareTopicsChange, State};
 use crate::runtime::Origin;
 use crate::{Client, Incident, Missed};
 
-/// A group, if it is a share group.
+/// Looks up a share group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn share_group<'a>(state: &'a State, group_id: &str) -> Option<&'a ShareGroup> {
     state.group(group_id)?.share.as_deref().filter(|group| group.exists())
 }
 
-/// A heartbeat's answer with an error.
 pub(in crate::groups) fn rejected_share_heartbeat(
     error: ErrorCode,
     message: Option<Str>,
@@ -54,7 +53,8 @@ impl Groups {
         request: &ShareGroupHeartbeatRequest,
     ) -> Result<ShareGroupHeartbeatResponse, Rejection> {
         check(request)?;
-        let (group_id, image) = (&request.group_id, Arc::clone(&self.image));
+        let group_id = &request.group_id;
+        let image = Arc::clone(&self.image);
         let stored = share_group(ctx.state, group_id);
         if stored.is_none() {
             let is_other = self.has_group(ctx.state, group_id);
@@ -80,13 +80,15 @@ impl Groups {
         }
         let partitions = draft.beat(request, origin, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
-        let (of, now) = (MemberOf(&draft.id, &member_id), ctx.now.monotonic);
+        let of = MemberOf(&draft.id, &member_id);
+        let now = ctx.now.monotonic;
         let session = config.session_timeout(&image, group_id);
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
-        let (configured, members) = (config.heartbeat_interval(&image, group_id), draft.group.size());
+        let configured = config.heartbeat_interval(&image, group_id);
+        let members = draft.group.size();
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
-            // Members hear of partitions that others leave behind with their next heartbeats.
+            // Members learn of a departed member's partitions only from their next heartbeats.
             None => calming_interval(members, draft.since_assignment()),
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
@@ -101,7 +103,8 @@ impl Groups {
         })
     }
 
-    /// Makes a new draft check its topics if one of them may have changed. Returns whether one has.
+    /// Rechecks the group's topics if any may have changed, and returns whether any has. `draft` must have no records
+    /// yet.
     fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
         if !draft.group.exists() || !self.topic_changes.concern(&draft.id, |names| draft.group.reads_any(names)) {
             return false;
@@ -139,7 +142,8 @@ impl Groups {
         let client =
             Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
         let image = Arc::clone(&self.image);
-        let (group, now) = (Cow::Borrowed(group), ctx.now.wall);
+        let group = Cow::Borrowed(group);
+        let now = ctx.now.wall;
         let mut draft = Draft { id: group_id.clone(), group, records: Vec::new(), image: &image, now };
         self.share_topics_differ(&mut draft);
         if draft.remove(member_id, ctx.config.share.assignment_interval(&image, group_id)).is_ok() {
@@ -163,9 +167,8 @@ impl Groups {
         ctx.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
-    /// Applies `change`, then answers with the topics for which partition leaders may have stored
-    /// state for the group. Adding a topic creates the group, so that its offsets can be set before
-    /// its first member starts.
+    /// Applies `change`, then responds with the topics for which partition leaders may have stored state for the group.
+    /// Adding a topic creates the group, so that its offsets can be set before its first member starts.
     pub(in crate::groups) fn share_group_topics(
         &self,
         ctx: &mut EventContext<'_>,
@@ -180,7 +183,8 @@ impl Groups {
             }
             stored => {
                 let image = Arc::clone(&self.image);
-                let (group, now) = (stored.map(Cow::Borrowed).unwrap_or_default(), ctx.now.wall);
+                let group = stored.map(Cow::Borrowed).unwrap_or_default();
+                let now = ctx.now.wall;
                 let mut draft = Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now };
                 if stored.is_none() {
                     draft.start_epoch();

@@ -19,7 +19,7 @@ fn every_partition_has_a_reader_and_every_member_a_partition() {
     let read = |topics| Reader { topics, target: None };
     let alone = assign(&[read(&both)], &topics);
     assert_eq!(counts(&alone), [4]);
-    // The first one keeps what it can.
+    // The first member keeps as many of its partitions as balance allows.
     let kept = Reader { topics: &both, target: Some(&alone[0]) };
     let two = assign(&[kept, read(&both)], &topics);
     assert_eq!(counts(&two), [2, 2]);

@@ -23,7 +23,7 @@ use super::share_group;
 use crate::groups::state::share::{ShareChange, ShareGroup};
 use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 
-/// How long a group waits for the answer to an initialization before it asks again.
+/// The timeout after which a group retries the initialization of its partitions.
 const ASK_AGAIN: Duration = Duration::from_secs(10);
 
 /// Partitions that a share group reads from their first offsets.
@@ -33,7 +33,7 @@ pub struct NewSharePartitions {
     pub partitions: Vec<(Uuid, i32)>,
 }
 
-/// Where the group begins in a topic that it does not know yet.
+/// The start offset in a topic that is new to the group.
 #[derive(Clone, Copy, PartialEq)]
 enum StartPosition {
     AsConfigured,
@@ -41,29 +41,30 @@ enum StartPosition {
 }
 
 impl Draft<'_> {
-    /// Notes the topics and partitions that were created since the group's last epoch. Call it
-    /// before subscriptions change, and before an epoch starts.
+    /// Records the topics and partitions that were created since the group's last epoch. Must be called before
+    /// subscriptions change, and before an epoch starts.
     pub fn note_created_partitions(&mut self) {
-        let (names, image) = (self.group.subscribed_topics(), self.image);
+        let names = self.group.subscribed_topics();
+        let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
         self.note(existing, StartPosition::FirstOffset, &[]);
     }
 
-    /// Notes the topics that a member has just subscribed to.
+    /// Records the topics that a member has just subscribed to.
     pub fn note_subscribed_topics(&mut self, names: &[Str]) {
         let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
         self.note(existing, StartPosition::AsConfigured, &[]);
     }
 
-    /// Notes an administrator's change.
+    /// Adds and removes topics at an administrator's request.
     pub fn change_topics(&mut self, change: &ShareTopicsChange) {
         let image = self.image;
         let existing = change.added.iter().filter_map(|id| image.topic(TopicId(*id))).map(|topic| &**topic);
         self.note(existing, StartPosition::AsConfigured, &change.removed);
     }
 
-    /// Changes the topics of which something is stored for the group. Deleted topics are dropped.
+    /// Updates the list of topics for which the group has share state. Deleted topics are dropped.
     fn note<'t>(&mut self, added: impl Iterator<Item = &'t TopicImage>, start: StartPosition, removed: &[Uuid]) {
         let nothing = ShareGroupStatePartitionMetadataValue::default();
         let known = self.group.topics.as_deref().unwrap_or(&nothing);
@@ -72,7 +73,8 @@ impl Draft<'_> {
         };
         let mut counts: HashMap<Uuid, usize> =
             known.initialized_topics.iter().map(|topic| (topic.topic_id, topic.partitions.len())).collect();
-        let (mut grown, mut initializing) = (Vec::new(), Vec::new());
+        let mut grown = Vec::new();
+        let mut initializing = Vec::new();
         for topic in added {
             let before = counts.insert(topic.id.0, topic.partitions.len());
             if before.is_some_and(|before| before >= topic.partitions.len()) {
@@ -136,8 +138,8 @@ impl Groups {
         ctx.call_if_written(Call::InitializeSharePartitions(asked));
     }
 
-    /// Starts an epoch in which these partitions are assigned, unless one still waits for its
-    /// assignment. The next heartbeat asks again for the rest.
+    /// Marks partitions as initialized, and bumps the group epoch unless an assignment is already pending. The next
+    /// heartbeat retries the partitions that failed.
     pub(in crate::groups) fn share_partitions_initialized(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -148,13 +150,15 @@ impl Groups {
         ctx.judge_by([Subject::Members(group_id.clone())]);
         let Some(group) = share_group(ctx.state, &group_id) else { return };
         let Some(known) = group.topics.as_deref() else { return };
-        let (done, mut next) = (BTreeSet::from_iter(partitions), known.clone());
+        let done = BTreeSet::from_iter(partitions);
+        let mut next = known.clone();
         next.initializing_topics.retain_mut(|topic| {
             topic.partitions.retain(|partition| !done.contains(&(topic.topic_id, *partition)));
             !topic.partitions.is_empty()
         });
         if next != *known {
-            let (group, now) = (Cow::Borrowed(group), ctx.now.wall);
+            let group = Cow::Borrowed(group);
+            let now = ctx.now.wall;
             let mut draft = Draft { id: group_id, group, records: Vec::new(), image: &self.image, now };
             draft.write(ShareChange::Topics(Some(Arc::new(next))));
             draft.note_created_partitions();

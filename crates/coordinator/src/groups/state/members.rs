@@ -6,7 +6,7 @@ use raftsman_protocol::Str;
 
 use super::tally::{Delta, Tally};
 
-/// What is stored of a member of a group. Each field is one record.
+/// The stored state of a member of a group. Each field is one record.
 pub trait StoredMember: Debug + Clone + Default + PartialEq {
     /// Sums over all members, so that a heartbeat need not look at each of them.
     type Totals: Debug + Clone + Default + PartialEq;
@@ -14,7 +14,7 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
     /// Whether the records form a member, and are not just leftovers of a removed one.
     fn exists(&self) -> bool;
 
-    /// Its `group.instance.id`.
+    /// The member's `group.instance.id`.
     fn static_id(&self) -> Option<&Str> {
         None
     }
@@ -29,7 +29,8 @@ pub trait EpochRecord {
     fn metadata_hash(&self) -> i64;
 }
 
-/// The epochs and members of a consumer, share or streams group. Cloning is cheap at any size: drafts do it.
+/// The epochs and members of a consumer, share or streams group. Cloning is cheap at any size, because drafts clone the
+/// group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Membership<E, M: StoredMember> {
     pub(crate) epoch: Option<E>,
@@ -48,7 +49,7 @@ impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
         self.epoch.is_some()
     }
 
-    /// As in Kafka, groups begin with 1, and their first members join in epoch 2.
+    /// The group epoch. As in Kafka, it starts at 1, and the first member joins in epoch 2.
     pub fn epoch(&self) -> i32 {
         self.epoch.as_ref().map_or(1, E::epoch)
     }
@@ -67,9 +68,10 @@ impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
         self.assignment.map_or(0, |(_, timestamp)| timestamp)
     }
 
-    /// Changes what is stored of a member. A member without any record is removed.
+    /// Changes the stored state of a member. A member without any record is removed.
     pub(super) fn change(&mut self, id: &Str, change: impl FnOnce(&mut M)) {
-        let (before, nobody) = (self.by_id.get(id).cloned().unwrap_or_default(), M::default());
+        let before = self.by_id.get(id).cloned().unwrap_or_default();
+        let nobody = M::default();
         let mut after = M::clone(&before);
         change(&mut after);
         let [old, new] = [&*before, &after].map(|member| if member.exists() { member } else { &nobody });

@@ -29,23 +29,23 @@ pub struct State {
     readers: Tally<(Str, Str)>,
 }
 
-/// What is stored of one group.
+/// The stored state of one group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StoredGroup {
     /// Generation, members and assignments of a classic group.
     pub metadata: Option<GroupMetadataValue>,
-    /// Members and assignments of a consumer group. A group that only stores offsets has neither.
+    /// Members and assignments of a consumer group. `None` if the group only stores offsets.
     pub consumer: Option<Box<ConsumerGroup>>,
     /// Members and assignments of a share group.
     pub share: Option<Box<ShareGroup>>,
     /// Topology, members and assignments of a streams group.
     pub streams: Option<Box<StreamsGroup>>,
-    /// Its committed offsets by topic and partition.
+    /// The group's committed offsets by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<i32, OffsetCommitValue>>,
 }
 
 impl State {
-    /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
+    /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub fn replay(&mut self, record: &Record) {
         match record {
             Record::Offset { group, topic, partition, value: Some(value) } => {
@@ -126,7 +126,7 @@ impl State {
         self.groups.get(group)
     }
 
-    /// All groups of which something is stored, ordered by name.
+    /// All stored groups, ordered by name.
     pub fn groups(&self) -> impl Iterator<Item = (&Str, &StoredGroup)> {
         self.groups.iter()
     }
@@ -155,7 +155,7 @@ impl State {
 }
 
 impl StoredGroup {
-    /// Whether more than offsets is stored.
+    /// Whether the group has records other than offsets.
     pub fn is_managed(&self) -> bool {
         self.metadata.is_some() || self.consumer.is_some() || self.share.is_some() || self.streams.is_some()
     }

@@ -31,33 +31,21 @@ pub enum Record {
         /// The offset and what was committed with it.
         value: Option<OffsetCommitValue>,
     },
-    /// A classic group as of its last assignment, or of becoming empty.
+    /// A classic group's metadata, written when an assignment completes or the group becomes empty.
     Group {
         group: Str,
-        /// Its generation and members.
+        /// The group's generation and members.
         value: Option<GroupMetadataValue>,
     },
     /// A part of a consumer group (KIP-848).
-    Consumer {
-        group: Str,
-        /// The part, with its value.
-        change: Change,
-    },
+    Consumer { group: Str, change: Change },
     /// A part of a share group (KIP-932).
-    Share {
-        group: Str,
-        /// The part, with its value.
-        change: ShareChange,
-    },
+    Share { group: Str, change: ShareChange },
     /// A part of a streams group (KIP-1071).
-    Streams {
-        group: Str,
-        /// The part, with its value.
-        change: streams::Change,
-    },
+    Streams { group: Str, change: streams::Change },
 }
 
-/// What `__consumer_offsets` is compacted by.
+/// The compaction key of a record in `__consumer_offsets`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum RecordKey {
     /// Group, topic and partition of an offset.
@@ -72,7 +60,7 @@ pub enum RecordKey {
     Streams(Str, streams::ChangeKey),
 }
 
-/// The part of a group that an answer can depend on.
+/// The part of a group that a response can depend on.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// The group's generation or epoch, members and assignments.
@@ -107,7 +95,7 @@ impl runtime::Record for Record {
         }
     }
 
-    /// The value's version is the lowest that holds all of it.
+    /// Encodes the value in the lowest version that can hold all its fields.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         match self {
             Record::Offset { group, topic, partition, value } => {
@@ -132,7 +120,8 @@ impl runtime::Record for Record {
             version @ 0..=OFFSET_COMMIT_KEY => {
                 let key = OffsetCommitKey::decode(&mut key, version)?;
                 let value = value.map(offset_value).transpose()?;
-                let (group, topic) = (key.group.detached(), key.topic.detached());
+                let group = key.group.detached();
+                let topic = key.topic.detached();
                 Ok(Some(Record::Offset { group, topic, partition: key.partition, value }))
             }
             GROUP_METADATA_KEY => {

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Tally<K: Ord + Clone>(OrdMap<K, usize>);
 
-/// Whether something starts or stops to count.
+/// Whether a value is added to a total or removed from it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delta {
     Add,

@@ -22,18 +22,17 @@ use crate::groups::state::streams::{Role, Task, Tasks};
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
-    /// Members of one process share its state on disk, so it never has a task twice.
+    /// Members of one process share its state on disk, so a process never gets a task twice.
     pub process_id: &'a str,
-    /// Its part of the last target assignment.
+    /// The member's part of the last target assignment.
     pub target: Option<&'a Tasks>,
     /// The tasks whose state is on the member's disk, with the offsets that it has reached.
     pub states: &'a [TaskOffset],
     /// The tasks whose state on that disk is nearly up to date.
     pub caught_up: Vec<TaskId<'a>>,
-    /// Whether the member reports when a warm-up task has caught up. Other members get their tasks
-    /// at once.
+    /// Whether the member reports when a warm-up task has caught up. Other members get their tasks immediately.
     pub reports_lag: bool,
-    /// The client tags of its process, such as its zone.
+    /// The client tags of the member's process, such as its zone.
     pub tags: &'a [KeyValue],
 }
 
@@ -43,8 +42,8 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Gives every task to a member, and copies of each task with state to members of other processes, if there are enough. The result
-/// has the order of the members, and at most `warmups` warm-up tasks.
+/// Assigns each task to a member, and the standbys of each stateful task to other processes if there are enough. The
+/// result is in the order of `members`, and has at most `warmups` warm-up tasks.
 pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
@@ -70,7 +69,7 @@ type TaskId<'a> = (&'a Str, i32);
 
 struct Assignment<'a> {
     members: &'a [Candidate<'a>],
-    /// Members that had a task or have its state, the best to take it over first.
+    /// For each task, the members that owned it or have its state, best candidate first.
     before: HashMap<TaskId<'a>, Vec<PreviousHolder>>,
     given: Vec<Tasks>,
     /// The members that have a task now.
@@ -80,24 +79,24 @@ struct Assignment<'a> {
     alike: Vec<Vec<usize>>,
 }
 
-/// A member that had a task or has its state. Those that can take it over sooner come first.
+/// A member that owned a task or has its state. Members that can take over the task sooner sort first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PreviousHolder {
     has: Holding,
-    /// The offset that its state has reached; 0 until it is reported.
+    /// The offset that the member's state has reached; 0 until it is reported.
     offset: Reverse<i64>,
     member: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Holding {
-    /// It processes the task.
+    /// The member has the active task.
     Task,
-    /// It keeps the state up to date.
+    /// The member has a standby task.
     Copy,
-    /// It builds up the state, to take over.
+    /// The member has a warm-up task.
     Warmup,
-    /// It has an older state on its disk.
+    /// The member has an older state on its disk.
     OldState,
 }
 
@@ -148,7 +147,7 @@ impl<'a> Assignment<'a> {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
         let mut open = Vec::new();
-        // Moves that are under way go on.
+        // A task that is being warmed up goes to the member that warms it up.
         let mut rest = Vec::new();
         for place in tasks {
             match self.holder(place, Holding::Warmup) {
@@ -156,7 +155,7 @@ impl<'a> Assignment<'a> {
                 _ => rest.push(*place),
             }
         }
-        // Members with too many tasks give up those whose state another process has.
+        // A member with too many tasks first loses the tasks whose state another process has.
         let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
             match self.holder(&place, Holding::Task) {
@@ -165,7 +164,7 @@ impl<'a> Assignment<'a> {
             }
         }
         open.sort_unstable();
-        // Then come processes that have the state, and last the member with the fewest tasks.
+        // The remaining tasks go to a process that has their state, or else to the member with the fewest tasks.
         let mut homeless = Vec::new();
         let threads = self.threads();
         for place in open {
@@ -189,8 +188,8 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Takes tasks back from members that lack their state, if another one has it. The first
-    /// `warmups` of them become warm-up tasks; the others get their turn in later assignments.
+    /// Undoes moves to members that lack a task's state, if the previous holder has the state. The first `warmups` of
+    /// these moves become warm-up tasks; the others wait for later assignments.
     fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
@@ -215,7 +214,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The best of the members that had the task in this way until now.
+    /// The best candidate among the members that previously held the task as `has`.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
@@ -236,7 +235,7 @@ impl<'a> Assignment<'a> {
         threads
     }
 
-    /// Gives one more copy of each task. A member that had one keeps it if it has no more copies than its share.
+    /// Assigns one more standby of each task. A previous holder is preferred while it is within its share.
     fn assign_standbys(&mut self, tasks: &[TaskId<'a>]) {
         let mut shares = Shares::new(tasks.len(), vec![0; self.members.len()]);
         let mut open = Vec::new();
@@ -256,7 +255,7 @@ impl<'a> Assignment<'a> {
             let least = self.least_likeness(&place);
             let fits = |member: usize| self.is_free(&place, member) && self.likeness(&place, member) == least;
             let next = queue.iter().find(|(_, member)| fits(*member)).copied();
-            // With fewer processes than copies, some copies have no place.
+            // With too few processes, some standbys stay unassigned.
             let Some((load, member)) = next else { continue };
             queue.remove(&(load, member));
             queue.insert((load + 1, member));
@@ -264,7 +263,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Whether the member's process has nothing of this task yet.
+    /// Whether the member's process does not have this task in any role yet.
     fn is_free(&self, place: &TaskId<'a>, member: usize) -> bool {
         let mut holders = self.holders.get(place).into_iter().flatten();
         holders.all(|holder| self.members[*holder].process_id != self.members[member].process_id)
@@ -306,7 +305,7 @@ impl Shares {
         Shares { taken, each, with_one_more }
     }
 
-    /// Takes one more for this member, if its share allows that.
+    /// Counts one more task for the member if its share allows that. Returns whether the task was counted.
     fn take(&mut self, member: usize) -> bool {
         let taken = self.taken[member];
         if taken == self.each && self.with_one_more > 0 {

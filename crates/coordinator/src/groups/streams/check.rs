@@ -14,7 +14,7 @@ const COMMITS_EPOCHS_FROM: i16 = 9;
 /// The maximum number of topic names in a topology. It bounds the work for one heartbeat.
 const MAX_TOPICS: usize = 5_000;
 
-/// Checks what does not depend on the group.
+/// Validates the request fields that do not depend on the group's state.
 pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
     let invalid = |message: &str| Err(Rejection::new(ErrorCode::InvalidRequest, message));
     let is_blank = |text: &Str| text.trim().is_empty();
@@ -51,7 +51,8 @@ pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<
     for offsets in [&request.task_offsets, &request.task_end_offsets].into_iter().flatten() {
         let mut known = HashSet::new();
         if let Some(twice) = offsets.iter().find(|state| !known.insert((&state.subtopology_id, state.partition))) {
-            let (subtopology, partition) = (&twice.subtopology_id, twice.partition);
+            let subtopology = &twice.subtopology_id;
+            let partition = twice.partition;
             return invalid(&format!(
                 "Task offsets contain a duplicate entry for subtopology {subtopology} and partition {partition}."
             ));
@@ -70,7 +71,8 @@ fn check_topology(topology: &Topology) -> Result<(), Rejection> {
             return invalid("Regular expressions for source topics are not supported yet.".to_owned());
         }
         if let Some(topic) = subtopology.state_changelog_topics.iter().find(|topic| topic.partitions != 0) {
-            let (name, partitions) = (&topic.name, topic.partitions);
+            let name = &topic.name;
+            let partitions = topic.partitions;
             return invalid(format!(
                 "Changelog topic {name} must have an undefined partition count, but it is set to {partitions}."
             ));
@@ -102,8 +104,8 @@ pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
-    /// lost the answer with the new one, if it lists only tasks that are assigned to it.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that lost the response
+    /// with the new one, if it lists only tasks that are assigned to it.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self
@@ -115,8 +117,8 @@ impl Member {
 }
 
 impl StreamsGroup {
-    /// Checks that the sender may commit offsets. Returns the member whose tasks have to be checked one by one, because the commit
-    /// is from an earlier epoch.
+    /// Checks that the sender may commit offsets. Returns the member whose tasks have to be checked one by one, because
+    /// the commit is from an earlier epoch.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();
@@ -148,15 +150,16 @@ impl StreamsGroup {
                 self.subtopologies().iter().find(|subtopology| subtopology.subtopology_id == task.subtopology);
             subtopology.is_some_and(|subtopology| inputs(subtopology).any(|input| input == topic))
         };
-        let had_it = member.current.as_deref().is_some_and(|current| {
-            let held = current.assigned.iter().chain(&current.revoking);
-            let mut held = held.filter(|(task, _)| task.role == Role::Active && task.partition == partition);
-            held.any(|(task, since)| epoch >= *since && reads(task))
-        });
-        if had_it { Ok(()) } else { Err(ErrorCode::StaleMemberEpoch) }
+        let Some(current) = member.current.as_deref() else { return Err(ErrorCode::StaleMemberEpoch) };
+        for (task, since) in current.assigned.iter().chain(&current.revoking) {
+            if task.role == Role::Active && task.partition == partition && epoch >= *since && reads(task) {
+                return Ok(());
+            }
+        }
+        Err(ErrorCode::StaleMemberEpoch)
     }
 
-    /// Checks that the sender of an OffsetFetch is a member in its epoch, if it says that it is one.
+    /// Validates the member id and epoch of an OffsetFetch, if the request has them.
     pub(in crate::groups) fn check_fetch(&self, member_id: Option<&Str>, epoch: i32) -> Result<(), ErrorCode> {
         let Some(member_id) = member_id.filter(|id| !id.is_empty() || epoch >= 0) else { return Ok(()) };
         let member = self.member(member_id).ok_or(ErrorCode::UnknownMemberId)?;

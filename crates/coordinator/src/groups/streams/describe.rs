@@ -110,7 +110,6 @@ fn assignment<'a>(tasks: impl Iterator<Item = &'a Task> + Clone) -> Assignment {
     }
 }
 
-/// The answer about a group that cannot be described.
 pub(in crate::groups) fn rejected_description(
     group_id: &Str,
     error: ErrorCode,
@@ -124,7 +123,7 @@ pub(in crate::groups) fn rejected_description(
     }
 }
 
-/// A topology of a request as it is stored: in an order that does not depend on the member.
+/// Converts a request's topology to the stored form, sorted so that the topologies of different members compare equal.
 pub(super) fn stored_topology(topology: &heartbeat::Topology) -> StreamsGroupTopologyValue {
     let texts = |texts: &[Str]| texts.iter().map(Str::detached).collect::<Vec<_>>();
     let topics = |topics: &[heartbeat::TopicInfo]| {

@@ -29,7 +29,7 @@ pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, StreamsGroup>,
     pub records: Vec<Record>,
-    /// Without it, each member keeps the numbering of its last record.
+    /// Whether member states are written in Kafka's numbering. If not, each member keeps that of its last record.
     writes_kafkas_numbers: bool,
 }
 
@@ -69,7 +69,7 @@ impl<'a> Draft<'a> {
         self.write(Change::Member(member_id.clone(), None));
     }
 
-    /// Tombstones for everything that is stored of the group.
+    /// Writes tombstones for all records of the streams group.
     pub fn dissolve(&mut self) {
         let members: Vec<Str> = self.group.members().map(|(id, _)| id.clone()).collect();
         members.iter().for_each(|id| self.remove_records(id));
@@ -102,14 +102,15 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Makes the target assignment of the group's epoch. Without a plan there are no tasks.
+    /// Computes the target assignment of the group's epoch. Without a plan there are no tasks.
     pub(super) fn assign<'s>(
         &mut self,
         view: DecisionInputs<'_>,
         plan: Option<&TaskPlan>,
         progress_of: &dyn Fn(&Str) -> Option<&'s Progress>,
     ) {
-        let (nothing, standbys) = (TaskPlan::new(), view.config.streams.standbys(view.image, &self.id));
+        let nothing = TaskPlan::new();
+        let standbys = view.config.streams.standbys(view.image, &self.id);
         let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &self.id);
         let members = self.group.members().map(|(id, member)| Candidate {
             id,
@@ -117,7 +118,7 @@ impl<'a> Draft<'a> {
             target: member.target.as_deref(),
             states: progress_of(id).map(|progress| progress.reached.as_slice()).unwrap_or_default(),
             caught_up: progress_of(id).map(|progress| progress.caught_up(acceptable_lag)).unwrap_or_default(),
-            // A new coordinator has no reports yet.
+            // A new coordinator has no lag reports yet, but a member with warm-up tasks is known to send them.
             reports_lag: progress_of(id).is_some_and(|progress| progress.ends.is_some())
                 || member.warmups().next().is_some(),
             tags: member.metadata.as_deref().map(|metadata| metadata.client_tags.as_slice()).unwrap_or_default(),
@@ -132,7 +133,7 @@ impl<'a> Draft<'a> {
         self.finish_assignment(view.now.wall);
     }
 
-    /// Notes that the members' targets are those of the group's epoch.
+    /// Writes the assignment epoch, which marks the target assignment as complete for the group epoch.
     pub fn finish_assignment(&mut self, now: WallTime) {
         self.write(Change::AssignmentEpoch(Some(StreamsGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.group.epoch(),
@@ -148,7 +149,8 @@ impl<'a> Draft<'a> {
             return;
         };
         let is_taken = |task: &Task| self.group.totals().is_taken(task, member);
-        let (current, none) = (member.current.as_deref().cloned().unwrap_or_default(), Tasks::new());
+        let current = member.current.as_deref().cloned().unwrap_or_default();
+        let none = Tasks::new();
         let target = member.target.as_deref().unwrap_or(&none);
         let next = reconcile::next(&current, Goal { target, epoch, is_taken: &is_taken, owned });
         if next != current {

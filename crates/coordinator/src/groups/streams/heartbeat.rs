@@ -20,10 +20,10 @@ use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
 use crate::groups::state::streams::{Change, Current, Held, Member, Role, StreamsGroup, Tasks, of_role};
 use crate::runtime::Now;
 
-/// The longest time between two reports of a member with warm-up tasks.
+/// The maximum interval between task offset reports of a member with warm-up tasks.
 const WARMING_REPORTS: Duration = Duration::from_secs(1);
 
-/// What a group's status says to its members, with Kafka's numbers.
+/// Kafka's status codes in a StreamsGroupHeartbeat response.
 #[derive(Debug, Clone, Copy)]
 enum Condition {
     StaleTopology = 0,
@@ -34,7 +34,7 @@ enum Condition {
     AssignmentDelayed = 5,
 }
 
-/// A member that joins or goes on.
+/// The heartbeat of a joining or existing member.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MemberHeartbeat<'a> {
     pub request: &'a StreamsGroupHeartbeatRequest,
@@ -44,11 +44,11 @@ pub(super) struct MemberHeartbeat<'a> {
     pub first_assignment_in: Duration,
     /// Why internal topics could not be created the last time.
     pub failure: Option<&'a str>,
-    /// What the sender has told about the state of its tasks, this heartbeat included.
+    /// The task offsets that the sender has reported, including in this heartbeat.
     pub progress: &'a Progress,
-    /// The same of the other members.
+    /// The task offsets that the other members have reported.
     pub others: Option<&'a HashMap<Str, Progress>>,
-    /// The last survey, if its topics have not changed since.
+    /// The cached result of validating the topology, if its topics have not changed since.
     pub survey: Option<&'a Arc<Survey>>,
 }
 
@@ -58,23 +58,24 @@ impl<'a> MemberHeartbeat<'a> {
     }
 }
 
-/// The answer to a heartbeat, and the internal topics that are missing.
+/// The response to a heartbeat, and the internal topics that are missing.
 #[derive(Debug)]
 pub(super) struct Taken {
-    /// It has no heartbeat interval yet: that also depends on how punctual the member is.
+    /// The response without its heartbeat interval, which also depends on how punctual the member is.
     pub response: StreamsGroupHeartbeatResponse,
     pub wanted_interval: Duration,
     pub missing: Vec<CreatableTopic>,
     pub survey: Arc<Survey>,
 }
 
-/// Takes a member's heartbeat: notes what is new, assigns tasks if anything is, and leads the member on.
+/// Applies a heartbeat: stores what has changed, computes a new target assignment if needed, and reconciles the member.
 pub(super) fn beat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
 ) -> Result<Taken, Rejection> {
-    let (request, id) = (beat.request, &beat.request.member_id.detached());
+    let request = beat.request;
+    let id = &beat.request.member_id.detached();
     let owned = check::owned(request);
     admit(draft, view, request, owned.as_ref())?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
@@ -99,7 +100,8 @@ pub(super) fn beat(
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    // A member that has not heard the last answer is told its tasks again. If others come soon, only what it has to give up matters.
+    // A member that missed the last response is sent its tasks again. While a new assignment is delayed, only
+    // revocations are urgent.
     let has_others = || owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
     let is_urgent = !is_delayed || !current.revoking.is_empty();
     let has_new_tasks = !Arc::ptr_eq(&before, &current) && before.assigned != current.assigned;
@@ -135,15 +137,15 @@ pub(super) fn beat(
     Ok(Taken { response, wanted_interval, missing, survey })
 }
 
-/// Whether the sender is ready for a task that it warms up, and no assignment is due that would
-/// give it the task.
+/// Whether one of the sender's warm-up tasks has caught up, and no assignment is pending that would make the task
+/// active.
 fn has_warmed_up(group: &StreamsGroup, beat: MemberHeartbeat<'_>, acceptable_lag: i64) -> bool {
     let mut warmups = group.member(&beat.request.member_id).into_iter().flat_map(Member::warmups);
     group.epoch() == group.assignment_epoch()
         && warmups.any(|task| beat.progress.caught_up(acceptable_lag).contains(&task.id()))
 }
 
-/// How often a member says how far its tasks have come.
+/// The interval at which a member reports its task offsets.
 fn report_interval_ms(draft: &Draft<'_>, view: DecisionInputs<'_>, member_id: &str) -> i32 {
     let configured = view.config.streams.task_offset_interval(view.image, &draft.id);
     let is_warming = draft.group.member(member_id).is_some_and(|member| member.warmups().next().is_some());
@@ -160,7 +162,7 @@ fn condition(condition: Condition, detail: impl Into<String>) -> Status {
     Status { status_code: condition as i8, status_detail: Str::from(detail.into()) }
 }
 
-/// The status while a member has asked for the end of the whole application.
+/// The status after a member has requested the shutdown of the whole application.
 pub(super) fn shutdown_status(member_id: &str) -> Status {
     let detail = format!("The member {member_id} has asked to shut down the whole application.");
     condition(Condition::ShutdownApplication, detail)
@@ -173,7 +175,7 @@ fn stale_topology(group: &StreamsGroup, member_id: &str) -> Option<Status> {
     (has < newest).then(|| condition(Condition::StaleTopology, detail))
 }
 
-/// Says why there are no tasks. Returns the internal topics that have to be created.
+/// Adds a status that explains why no tasks are assigned. Returns the internal topics to create.
 fn topology_status(
     status: &mut Vec<Status>,
     topology_error: Option<TopologyError>,
@@ -196,7 +198,7 @@ fn topology_status(
     Vec::new()
 }
 
-/// Adds to the status of missing internal topics which of them the member may not create.
+/// Appends the topics that the member is not authorized to create to the status about missing internal topics.
 pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, topics: &[&Str]) {
     let is_about_missing = |status: &&mut Status| status.status_code == Condition::MissingInternalTopics as i8;
     if let Some(status) = response.status.iter_mut().flatten().find(is_about_missing).filter(|_| !topics.is_empty()) {
@@ -205,7 +207,8 @@ pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, top
     }
 }
 
-/// How long changes have to wait because the group has just assigned tasks. Members rarely start or stop alone.
+/// The time until the next assignment may be computed. Changes are batched, because members usually start and stop
+/// together.
 fn next_assignment_in(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Duration {
     if draft.group.totals().owners == 0 {
         return Duration::ZERO;
@@ -214,13 +217,14 @@ fn next_assignment_in(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Duration {
     interval.saturating_sub(since_assignment(&draft.group, view.now))
 }
 
-/// If the clock was set back, the last assignment is taken for old.
+/// The time since the last assignment, or `Duration::MAX` if the clock was set back.
 fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
     u64::try_from(now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// A short interval while a group settles or waits for internal topics, which then grows to the configured one: the tasks of a member
-/// that leaves should not wait long. Clients give up on missing source topics after two intervals, so these do not make it short.
+/// The heartbeat interval that a group wants: short while it rebalances or waits for internal topics, and then growing,
+/// so that a departed member's tasks move soon. Missing source topics do not shorten the interval, because clients stop
+/// waiting for them after two intervals.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
@@ -246,7 +250,7 @@ fn admit(
     let member = find(draft, id, request.instance_id.as_ref())?;
     member.check_epoch(request.member_epoch, owned)?;
     if request.member_epoch == JOINS && member.epoch() == LEAVES_FOR_NOW {
-        // A static member that left for now is back under the same id.
+        // A static member that left temporarily rejoins with the same member id.
         let current = member.current.clone();
         start_over(draft, &id.detached(), current.as_deref());
     }
@@ -270,7 +274,8 @@ fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'
     })
 }
 
-/// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
+/// Admits a member with an unknown member id. The member replaces a static member with the same instance id that has
+/// left temporarily.
 fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else {
@@ -286,7 +291,9 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
             format!("Member {id} cannot join the group because its instance id is in use by member {holder}.");
         return Err(Rejection::new(ErrorCode::UnreleasedInstanceId, message));
     }
-    let (holder, old, id) = (holder.clone(), member.clone(), id.detached());
+    let holder = holder.clone();
+    let old = member.clone();
+    let id = id.detached();
     draft.remove_records(&holder);
     draft.write(Change::Member(id.clone(), old.metadata));
     draft.write(Change::Target(id.clone(), old.target));
@@ -294,13 +301,13 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
     Ok(())
 }
 
-/// The member keeps its tasks and goes through all epochs again.
+/// Resets the member epoch to 0. The member keeps its tasks.
 fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });
 }
 
-/// Lets a member leave. A static member that will be back keeps its tasks while its session lasts.
+/// Handles a leave request. A static member that leaves temporarily keeps its tasks until its session expires.
 pub(super) fn leave(
     draft: &mut Draft<'_>,
     request: &StreamsGroupHeartbeatRequest,
@@ -322,7 +329,8 @@ pub(super) fn leave(
     })
 }
 
-/// Notes the topology of a member that joins. A group has one, until all its members are new.
+/// Stores a joining member's topology, and returns whether it has changed. The topology can change only while the group
+/// has no other members.
 fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<bool, Rejection> {
     let Some(asked) = request.topology.as_ref().map(describe::stored_topology) else { return Ok(false) };
     let is_alone = draft.group.members().all(|(id, _)| *id == request.member_id);
@@ -339,10 +347,11 @@ fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) 
     Ok(true)
 }
 
-/// Notes what the request says about the member. What it leaves out stays as it is. Returns whether the group has to assign tasks
-/// because of it.
+/// Stores the member metadata from the request; omitted fields keep their values. Returns whether the change requires a
+/// new assignment.
 fn note_member(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
-    let (request, id) = (beat.request, &beat.request.member_id.detached());
+    let request = beat.request;
+    let id = &beat.request.member_id.detached();
     let before = draft.group.member(id).and_then(|member| member.metadata.clone());
     let unknown = || StreamsGroupMemberMetadataValue {
         instance_id: None,

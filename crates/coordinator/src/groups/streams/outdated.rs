@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn a_mark_that_an_earlier_version_left_on_a_stable_member_goes() {
-        let (id, task) = (Str::from("a"), Task { role: Role::Active, subtopology: "0".into(), partition: 0 });
+        let id = Str::from("a");
+        let task = Task { role: Role::Active, subtopology: "0".into(), partition: 0 };
         let tasks = Tasks::from([task.clone()]);
         let mut draft = Draft::of(&"g".into(), None);
         draft.write(Change::Member(id.clone(), Some(Arc::default())));

@@ -15,11 +15,11 @@ const UNKNOWN: i64 = i64::MAX;
 /// without a known end that has not advanced for this long has nothing left to read.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
-/// How far a member's copies of state have come. Offsets are sums over a task's changelogs.
+/// The task offsets that a member has reported. Each is a sum over the task's changelogs.
 #[derive(Debug, Clone, Default)]
 pub(in crate::groups) struct Progress {
     pub reached: Vec<TaskOffset>,
-    /// `None` if the member reports no ends, like Kafka Streams before 4.4.
+    /// The changelog end offsets. `None` if the member reports none, like Kafka Streams before 4.4.
     pub ends: Option<Vec<TaskOffset>>,
     /// The offset of each warm-up task, and since when it has been at that offset.
     warming: BTreeMap<Task, (Option<i64>, MonotonicTime)>,
@@ -27,7 +27,7 @@ pub(in crate::groups) struct Progress {
 }
 
 impl Progress {
-    /// Adds what a heartbeat says. `member` is its sender, if the group knows it.
+    /// Applies the task offsets of a heartbeat. `member` is the sender, if already in the group.
     pub fn update(&mut self, request: &StreamsGroupHeartbeatRequest, member: Option<&Member>, now: MonotonicTime) {
         let detached = |offset: &TaskOffset| TaskOffset { subtopology_id: offset.subtopology_id.detached(), ..*offset };
         if let Some(reached) = &request.task_offsets {

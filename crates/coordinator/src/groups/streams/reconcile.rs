@@ -1,27 +1,26 @@
 use crate::groups::state::consumer::MemberState;
 use crate::groups::state::streams::{Current, Held, OUTDATED, Role, Task, Tasks};
 
-/// What a member is led to.
+/// A member's target assignment, and what limits its next step.
 #[derive(Clone, Copy)]
 pub(super) struct Goal<'a> {
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub target: &'a Tasks,
     /// The target assignment's epoch.
     pub epoch: i32,
-    /// Whether a task cannot be had yet, because others have it or still give it up.
+    /// Whether another member owns a task or is still revoking it.
     pub is_taken: &'a dyn Fn(&Task) -> bool,
-    /// What the member says that it has. `None` if its heartbeat does not say it.
+    /// The tasks that the member reports as owned. `None` if its heartbeat omits them.
     pub owned: Option<&'a Tasks>,
 }
 
-/// Takes a member one step towards its target, or leaves it as it is. It gives up tasks before it
-/// gets others. A copy of a task's state changes its role in one step: a member that gave it up in
-/// between would lose state that is in memory.
+/// Moves a member one step towards its target assignment, if possible. The member revokes tasks before it gets new
+/// ones. A standby or warm-up task changes its role in one step, because revoking it first would lose in-memory state.
 pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch && member.is_stable() => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
-        // It may now know one epoch more, also if it has to give up something else next.
+        // The member advances by one epoch, even if it has to revoke more next.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),
         MemberState::Stable | MemberState::Unreleased | MemberState::Unknown => advance(member, member.epoch, goal),
     }
@@ -52,7 +51,7 @@ fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     with(member, goal.epoch, state, assigned, Held::new())
 }
 
-/// The task in all roles that it can go on in without being given up.
+/// The task in each role that it can take without being revoked first.
 fn continuations(task: &Task) -> impl Iterator<Item = Task> {
     let roles: &[Role] = match task.role {
         Role::Active => &[Role::Active],
@@ -66,12 +65,12 @@ fn with(member: &Current, epoch: i32, state: MemberState, assigned: Held, revoki
     Current { epoch, previous_epoch, state, assigned, revoking, has_kafkas_number: member.has_kafkas_number }
 }
 
-/// Whether the member still has any of these tasks. If it does not say what it has, it may have all.
+/// Whether the member still owns any task in `held`. A member that omits its tasks is assumed to own all of them.
 fn owns_any(owned: Option<&Tasks>, held: &Held) -> bool {
     held.keys().any(|task| owned.is_none_or(|owned| owned.contains(task)))
 }
 
-/// Whether the member has nothing but these tasks or copies of their state, and says so.
+/// Whether the member reports its tasks, and each is in `held` or is a standby or warm-up of a task in `held`.
 pub(super) fn owns_only(owned: Option<&Tasks>, held: &Held) -> bool {
     owned.is_some_and(|owned| owned.iter().all(|task| continuations(task).any(|next| held.contains_key(&next))))
 }
@@ -102,9 +101,9 @@ mod tests {
                 Some(&[(Active, 0)]),
                 (7, Stable, &[(Active, 0), (Active, 2)], &[]),
             ),
-            // It keeps the state of a task that another member takes over.
+            // The member must revoke active task 1 before it gets the standby.
             (Stable, &[], &[(Active, 0), (Standby, 1)], &[], None, (5, Unrevoked, &[(Active, 0)], &[(Active, 1)])),
-            // Somebody else still has 2.
+            // Another member still owns task 2.
             (
                 Stable,
                 &[],
@@ -113,7 +112,7 @@ mod tests {
                 None,
                 (7, Unreleased, &[(Active, 0), (Active, 1)], &[]),
             ),
-            // It still has 8, or may have it.
+            // The member may still own task 8.
             (
                 Unrevoked,
                 &[(Active, 8)],
@@ -122,7 +121,7 @@ mod tests {
                 None,
                 (5, Unrevoked, &[(Active, 0), (Active, 1)], &[(Active, 8)]),
             ),
-            // It has given up 8, and the target has changed: now it has to give up 1.
+            // The member has revoked task 8, but the new target requires revoking task 1.
             (
                 Unrevoked,
                 &[(Active, 8)],

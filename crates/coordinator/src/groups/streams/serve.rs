@@ -19,12 +19,11 @@ use crate::groups::{Call, EventContext, Groups, Record, Reply, State, Subscriber
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
-/// A group, if it is a streams group.
+/// Looks up a streams group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn streams_group<'a>(state: &'a State, group_id: &str) -> Option<&'a StreamsGroup> {
     state.group(group_id)?.streams.as_deref().filter(|group| group.exists())
 }
 
-/// A heartbeat's answer with an error.
 pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<Str>) -> StreamsGroupHeartbeatResponse {
     StreamsGroupHeartbeatResponse {
         error_code: error.code(),
@@ -34,10 +33,11 @@ pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<St
     }
 }
 
-/// As in Kafka, no topic is created unless the member may create all that are missing.
+/// The missing topics that the member is not authorized to create. As in Kafka, no topic is created if there are any.
 fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [CreatableTopic]) -> Vec<&'a Str> {
     let may_create = |name: &Str| {
-        let (any, this) = ((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)));
+        let any = (Operation::Create, Resource::Cluster);
+        let this = (Operation::Create, Resource::Topic(name));
         member.authorizer.is_authorized_by_either(image, &member.caller, any, this)
     };
     missing.iter().map(|topic| &topic.name).filter(|name| !may_create(name)).collect()
@@ -61,6 +61,7 @@ impl Groups {
         ctx.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
     }
 
+    // tidy: long because the steps of a heartbeat share one draft and read best in order
     fn take_streams_heartbeat(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -68,7 +69,8 @@ impl Groups {
         request: &StreamsGroupHeartbeatRequest,
         creator: &Subscriber,
     ) -> Result<StreamsGroupHeartbeatResponse, Rejection> {
-        let (group_id, now) = (&request.group_id, ctx.now.monotonic);
+        let group_id = &request.group_id;
+        let now = ctx.now.monotonic;
         let image = Arc::clone(&self.image);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
         let stored = streams_group(ctx.state, group_id);
@@ -106,7 +108,8 @@ impl Groups {
             response.task_offset_interval_ms = 0;
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();
-        (soft.first_assignment, soft.survey) = (first_assignment, Some(taken.survey));
+        soft.first_assignment = first_assignment;
+        soft.survey = Some(taken.survey);
         self.topic_changes.mark_checked(&draft.id);
         soft.progress.insert(member_id.clone(), progress);
         if let Some(asked_by) = soft.shutdown_asked_by(request.shutdown_application.then_some(&member_id)) {
@@ -117,12 +120,13 @@ impl Groups {
         if taken.missing.is_empty() || !forbidden.is_empty() {
             soft.failure = None;
         } else if soft.may_create(now) {
-            let (group_id, creator) = (draft.id.clone(), creator.caller.clone());
+            let group_id = draft.id.clone();
+            let creator = creator.caller.clone();
             ctx.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
         }
         let session = ctx.config.streams.session_timeout(&image, group_id);
-        let (of, configured) =
-            (MemberOf(&draft.id, &member_id), ctx.config.streams.heartbeat_interval(&image, group_id));
+        let of = MemberOf(&draft.id, &member_id);
+        let configured = ctx.config.streams.heartbeat_interval(&image, group_id);
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         response.heartbeat_interval_ms =
             self.member_timers.next_interval_ms(of, now, taken.wanted_interval, configured);
@@ -131,7 +135,8 @@ impl Groups {
         Ok(response)
     }
 
-    /// A new group needs a name that no other group has, except for offsets, or an empty classic group.
+    /// Checks that a new streams group may use the group id. Committed offsets or an empty classic group do not prevent
+    /// that.
     fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
         let group_id = &request.group_id;
         let stored = state.group(group_id);
@@ -200,7 +205,8 @@ impl Groups {
         group_id: &Str,
         group: &StreamsGroup,
     ) {
-        let (session, now) = (ctx.config.streams.session_timeout(&self.image, group_id), ctx.now.monotonic);
+        let session = ctx.config.streams.session_timeout(&self.image, group_id);
+        let now = ctx.now.monotonic;
         for (member_id, member) in group.members() {
             let of = MemberOf(group_id, member_id);
             self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);

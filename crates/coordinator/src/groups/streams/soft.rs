@@ -9,33 +9,33 @@ use raftsman_types::{Caller, MonotonicTime};
 use super::progress::Progress;
 use super::survey::Survey;
 
-/// How long the group waits for the result of creating internal topics before it asks again.
+/// The timeout after which the creation of internal topics is retried.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause before internal topics are asked for again.
+/// The backoff between two attempts to create internal topics.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The in-memory state of a streams group. The next coordinator starts without it.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct SoftState {
-    /// Until then, the first members wait for more (`streams.initial.rebalance.delay.ms`).
+    /// The earliest time of the first assignment, so that more members can join (`streams.initial.rebalance.delay.ms`).
     pub(super) first_assignment: MonotonicTime,
     /// The member that has asked to shut down the whole application.
     shutdown: Option<Str>,
     /// What members have reported about the state of their tasks.
     pub(super) progress: HashMap<Str, Progress>,
     pub(super) survey: Option<Arc<Survey>>,
-    /// Internal topics are not asked for before this time.
+    /// The earliest time of the next attempt to create internal topics.
     next_creation: MonotonicTime,
     /// Why internal topics could not be created.
     pub(super) failure: Option<String>,
 }
 
-/// Internal topics that a streams group needs. Those that exist by then are no error.
+/// Internal topics that a streams group needs. A topic that already exists is not an error.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TopicsToCreate {
     pub group_id: Str,
     pub topics: Vec<CreatableTopic>,
-    /// The client whose rights are checked for creating them.
+    /// The client that must be authorized to create the topics.
     pub creator: Caller,
 }
 
@@ -49,7 +49,7 @@ impl SoftState {
         self.shutdown.as_ref()
     }
 
-    /// Whether to ask for internal topics now. If so, the wait for the answer starts.
+    /// Whether to ask for internal topics now. If so, the wait for the response starts.
     pub(super) fn may_create(&mut self, now: MonotonicTime) -> bool {
         let may_create = now >= self.next_creation;
         if may_create {

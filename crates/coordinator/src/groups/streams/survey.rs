@@ -22,7 +22,8 @@ pub(super) struct Survey {
 
 impl Survey {
     pub fn of(group: &StreamsGroup, image: &MetadataImage) -> Survey {
-        let (topology, needed) = (group.topology.clone().unwrap_or_default(), group.needed_topics());
+        let topology = group.topology.clone().unwrap_or_default();
+        let needed = group.needed_topics();
         Survey { metadata_hash: hash_topics(image, &needed), plan: topology::plan(&topology, image), topology, needed }
     }
 

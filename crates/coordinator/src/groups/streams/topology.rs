@@ -22,18 +22,18 @@ pub(super) type TaskPlan = BTreeMap<Str, SubtopologyTasks>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SubtopologyTasks {
     pub tasks: i32,
-    /// Whether its tasks keep state, of which there can be copies.
+    /// Whether the tasks have state stores, and so can have standbys.
     pub is_stateful: bool,
 }
 
-/// Why there can be no tasks.
+/// Why a topology's tasks cannot be assigned.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum TopologyError {
     /// Topics that the application's owner has to create.
     MissingSources(String),
-    /// Topics that have to have the same number of partitions and do not.
+    /// Copartitioned or internal topics have the wrong partition count.
     WronglyPartitioned(String),
-    /// Internal topics that the coordinator has to ask for.
+    /// Internal topics that the coordinator has to create.
     MissingInternal(Vec<CreatableTopic>),
     /// The topology contradicts itself.
     Invalid(String),
@@ -53,7 +53,8 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
     }
     counts.follow_sources()?;
     counts.align_copartitions()?;
-    let (mut plan, mut internal) = (TaskPlan::new(), BTreeMap::new());
+    let mut plan = TaskPlan::new();
+    let mut internal = BTreeMap::new();
     for subtopology in &topology.subtopologies {
         let widest = inputs(subtopology).filter_map(|name| counts.of(name)).max();
         let id = &subtopology.subtopology_id;
@@ -64,7 +65,7 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
         );
         let repartitioned = subtopology.repartition_source_topics.iter();
         internal.extend(repartitioned.map(|topic| (&topic.name, (topic, counts.of(&topic.name).unwrap_or(tasks)))));
-        // State that can be read again from an input needs no topic of its own.
+        // A source topic that also serves as a changelog is not an internal topic.
         let changelogs = subtopology.state_changelog_topics.iter();
         let changelogs = changelogs.filter(|topic| !subtopology.source_topics.contains(&topic.name));
         internal.extend(changelogs.map(|topic| (&topic.name, (topic, tasks))));
@@ -162,7 +163,7 @@ impl<'a> Counts<'a> {
         }
     }
 
-    /// Brings topics that are joined to the same number of partitions, as far as it is not fixed.
+    /// Gives copartitioned topics the same partition count, where the count is not fixed.
     fn align_copartitions(&mut self) -> Result<(), TopologyError> {
         for subtopology in &self.topology.subtopologies {
             for group in &subtopology.copartition_groups {
@@ -177,7 +178,8 @@ impl<'a> Counts<'a> {
             let id = &subtopology.subtopology_id;
             TopologyError::Invalid(format!("A copartition group of subtopology {id} names a topic that is not there."))
         };
-        let (mut sources, mut between) = (BTreeMap::new(), Vec::new());
+        let mut sources = BTreeMap::new();
+        let mut between = Vec::new();
         for index in &group.source_topics {
             let name = usize::try_from(*index).ok().and_then(|index| subtopology.source_topics.get(index));
             let name = name.ok_or_else(out_of_range)?;
@@ -238,8 +240,8 @@ mod tests {
         image
     }
 
-    /// `sources > sinks ; repartitioned ; changelogs`, where `name=3` asks for a number of partitions. All inputs of a subtopology
-    /// whose line ends with `joined` are a copartition group.
+    /// `sources > sinks ; repartitioned ; changelogs`, where `name=3` asks for a number of partitions. All inputs of a
+    /// subtopology whose line ends with `joined` are a copartition group.
     fn subtopology((position, line): (usize, &&'static str)) -> Subtopology {
         let (line, is_joined) = line.strip_suffix(" joined").map_or((*line, false), |line| (line, true));
         let mut parts = line.split(';').map(|part| part.split_whitespace().map(Str::copy_from).collect::<Vec<_>>());
@@ -298,14 +300,14 @@ mod tests {
             (&["in ; r", "; ; r ; log"], "3 3"),
             (&["in ; new", "; ; new ; newlog"], "creates new=3 newlog=3"),
             (&["in wide ; new", "; ; new ; newlog"], "creates new=5 newlog=5"),
-            // A topic that is read again needs no changelog.
+            // A source topic that serves as a changelog is not created.
             (&["in ; ; ; in"], "3"),
-            // From one to the next, in an order that has to be found.
+            // Partition counts propagate through subtopologies that are listed out of order.
             (&["; c ; b", "; b ; a", "in ; a", "; ; c"], "creates a=3 b=3 c=3"),
-            // A loop: its entry decides.
+            // In a cycle, the topic that feeds the cycle decides the count.
             (&["in ; a", "; a ; a"], "creates a=3"),
             (&["in ; a", "; ; a=7"], "creates a=7"),
-            // A join takes the number of the topic that is there.
+            // A join uses the partition count of the existing topic.
             (&["wide ; a", "in ; ; a joined"], "creates a=3"),
             (&["wide ; a", "in ; b", "; ; a b joined"], "creates a=5 b=5"),
             (&["wide ; a", "in ; b", "; ; a b=4 joined"], "creates a=4 b=4"),

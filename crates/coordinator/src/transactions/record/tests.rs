@@ -23,7 +23,7 @@ fn open() -> Transaction {
     }
 }
 
-/// What Kafka writes for this value.
+/// Encodes a value as Kafka does, and decodes it as a transaction.
 fn decode(value: &TransactionLogValue, version: i16) -> Result<Option<Arc<Transaction>>, RecordError> {
     let bytes = versioned(value, version).unwrap();
     Ok(Record::decode(Bytes::from_static(ID), Some(bytes))?.expect("a transaction").value)

@@ -53,7 +53,7 @@ pub enum Seen<M: Machine> {
     Wrote(M::Record),
     NotWritten(M::Record),
     Responded(RequestId, RequestOutcome<M>),
-    /// Another broker is asked: the call with this index.
+    /// The shard has sent the call with this index to another broker.
     Called(usize),
     Reloaded,
 }
@@ -65,14 +65,14 @@ pub enum Entry<R> {
     Marker(ProducerId, TransactionEnd),
 }
 
-/// A shard with a log of its own: appends succeed and commit at once unless a test says otherwise.
+/// A shard with a log of its own: appends succeed and commit immediately unless a test says otherwise.
 pub struct Bench<M: Machine> {
     pub shard: Shard<M>,
     pub config: Arc<M::Config>,
     pub log: Vec<Entry<M::Record>>,
     pub commits: bool,
     pub reject_next: Option<ErrorCode>,
-    /// Requests to other brokers that are not answered yet.
+    /// Requests to other brokers that have no response yet.
     pub calls: Vec<M::Call>,
     /// The cluster's topics, and settings of groups.
     pub image: Arc<MetadataImage>,
@@ -112,7 +112,7 @@ impl<M: Machine> Bench<M> {
         (id, self.step(Event::Request(&origin, request)))
     }
 
-    /// Sends a request that must be answered at once.
+    /// Sends a request that must get its response immediately.
     pub fn respond(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> M::Reply {
         let (id, seen) = self.ask(version, client_id, request);
         let response = seen.into_iter().find_map(|seen| match seen {

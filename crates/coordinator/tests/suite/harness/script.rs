@@ -1,4 +1,4 @@
-//! Requests and answers as the lines of a transcript: `join g v=5 member=c~1 protocols=range:A`.
+//! Requests and responses as the lines of a transcript: `join g v=5 member=c~1 protocols=range:A`.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,5 @@
-//! Share groups as lines of a transcript: `share-beat g member=a topics=t` joins, with an epoch it goes on or leaves.
+//! Share groups as lines of a transcript: `share-beat g member=a topics=t` joins, with an epoch it heartbeats or
+//! leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
 

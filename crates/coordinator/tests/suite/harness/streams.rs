@@ -1,7 +1,8 @@
-//! Streams groups as lines of a transcript: `thread g member=a reads=in` joins, `thread g member=a epoch=2 owns=0_0` goes on, and
-//! `thread g member=a epoch=-1` leaves. `counts=in` is an application that groups its input first: subtopology 0 writes to `r`,
-//! and 1 reads that and keeps state, with `l` as its changelog. `states=1_0:7` says that the member has the state of that task up
-//! to offset 7, `ends=1_0:9` where its changelog ends, and `warms=1_0` that it is a warm-up task.
+//! Streams groups as lines of a transcript: `thread g member=a reads=in` joins, `thread g member=a epoch=2 owns=0_0`
+//! goes on, and `thread g member=a epoch=-1` leaves. `counts=in` is an application that groups its input first:
+//! subtopology 0 writes to `r`, and 1 reads that and keeps state, with `l` as its changelog. `states=1_0:7` says that
+//! the member has the state of that task up to offset 7, `ends=1_0:9` where its changelog ends, and `warms=1_0` that it
+//! is a warm-up task.
 
 use std::collections::BTreeMap;
 

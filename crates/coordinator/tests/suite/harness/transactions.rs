@@ -35,9 +35,8 @@ impl Scripted for Transactions {
         Some((5, request(line)?))
     }
 
-    /// Runs the commands that answer the oldest call: `id 7` or `id NETWORK_EXCEPTION`, and
-    /// `marked`, optionally with `failed=a-0:NOT_LEADER_OR_FOLLOWER`. `stored t producer=7.32766`
-    /// puts a record into the log.
+    /// Runs the commands that complete the oldest call: `id 7` or `id NETWORK_EXCEPTION`, and `marked`, optionally with
+    /// `failed=a-0:NOT_LEADER_OR_FOLLOWER`. `stored t producer=7.32766` puts a record into the log.
     fn run(bench: &mut BenchOf<Transactions>, line: &Line) -> Vec<SeenOf<Transactions>> {
         if line.verb == "stored" {
             let producer = parse_producer(&line.text("producer").expect("a producer"));
@@ -112,7 +111,7 @@ pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
     Record { id: id.clone(), value: Some(transaction.into()), omits_tags: false }
 }
 
-/// All partitions got their markers, except these.
+/// A call result in which all partitions except `failures` got their markers.
 pub fn marked(markers: Markers, failures: &[(Partition, ErrorCode)]) -> CallResult {
     let outcome = |partition: &Partition| {
         let failure = failures.iter().find(|(failed, _)| failed == partition);

@@ -18,7 +18,7 @@ pub struct Errands {
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Progress {
-    /// Another broker is asked, again after each failover.
+    /// The errand was sent to another broker, and is resent after each failover.
     Sent,
     Done(i32),
 }
@@ -31,9 +31,9 @@ pub struct Errand {
 
 #[derive(Debug, Clone)]
 pub enum Request {
-    /// Answered with the result.
+    /// Runs an errand, and responds with its result.
     Run(Str),
-    /// Sets a result that counts once the transaction is committed.
+    /// Sets a result that takes effect once the transaction is committed.
     Set(Str, i32, TransactionalProducer),
     Forget(Str),
 }
@@ -82,7 +82,7 @@ impl Machine for Errands {
             Input::Timer(name, SendAgain) => ctx.call(name),
             Input::CallResult((name, result)) => match ctx.state.get(&name) {
                 Some(Progress::Sent) => self.finish(ctx, &name, Some(result)),
-                // A transaction was faster.
+                // A transaction has already set the result.
                 Some(Progress::Done(earlier)) => {
                     ctx.judge_by([name.clone()]);
                     self.reply_to_all(ctx, &name, Some(*earlier));

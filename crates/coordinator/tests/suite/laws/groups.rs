@@ -124,7 +124,7 @@ pub struct Leaders {
 type Life = (String, usize);
 
 impl Witness<Groups> for Leaders {
-    /// No partition has two owners, nor has an active task.
+    /// Checks that no partition or active task has two owners.
     fn check(&self, state: &State) {
         for (group, stored) in state.groups() {
             let members = stored.consumer.iter().flat_map(|group| group.members());

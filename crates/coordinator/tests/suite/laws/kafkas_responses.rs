@@ -1,4 +1,4 @@
-//! Compares the answers to requests about transactions with those of Apache Kafka, which `tests/kafka/Answers.java` wrote down.
+//! Compares the responses to transaction requests with Apache Kafka's, as recorded by `tests/kafka/Answers.java`.
 
 use raftsman_coordinator::runtime::{RequestId, TransactionalProducer};
 use raftsman_coordinator::transactions::{Reply, Request, Transactions};
@@ -9,7 +9,7 @@ use crate::harness::script::Line;
 use crate::harness::transactions::{producer, request};
 use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
-/// Where we answer differently on purpose.
+/// The cases in which our response deliberately differs from Kafka's.
 const DIFFERENCES: [(&str, &str, &str); 5] = [
     // Kafka aborts the open transaction for a client that does not exist.
     ("old Ongoing next", "init", "PRODUCER_FENCED"),
@@ -37,7 +37,7 @@ fn the_responses_are_those_of_kafka() {
     }
 }
 
-/// A coordinator whose markers are written at once.
+/// A coordinator whose markers are written immediately.
 struct Coordinator(BenchOf<Transactions>);
 
 impl Coordinator {
@@ -86,7 +86,7 @@ impl Coordinator {
         client
     }
 
-    /// Asks again while the coordinator says so, as clients do.
+    /// Sends a request and retries after retriable errors, as clients do.
     fn ask(
         &mut self,
         verb: &str,
@@ -110,7 +110,7 @@ impl Coordinator {
         }
     }
 
-    /// Lets time pass, and other brokers answer.
+    /// Advances time, and completes the calls to other brokers.
     fn pass(&mut self, ms: u64) -> Vec<SeenOf<Transactions>> {
         let mut seen: Vec<_> = self.0.pass_to(self.0.now_ms() + ms).into_iter().flat_map(|(_, seen)| seen).collect();
         while let Some(call) = self.0.calls.pop() {

@@ -1,8 +1,8 @@
 //! The laws of the runtime, which every machine has to keep whatever clients ask and the log does:
 //!
 //! 1. The records in the log add up to the state, compacted or not.
-//! 2. Everyone who asks is answered, once.
-//! 3. Nothing leaves a shard before the write it was judged by is committed.
+//! 2. Every request gets exactly one response.
+//! 3. Nothing leaves a shard before the write that it depends on is committed.
 //!
 //! 4. Once nothing fails any more, what is under way ends.
 //!
@@ -34,7 +34,7 @@ trait TestedMachine: Machine {
     fn config() -> Self::Config;
     /// Requests with their versions. They use few names, so that they interact.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
-    /// What another broker answers. If `fails`, it cannot do all that it was asked.
+    /// Another broker's response to a call. With `fails`, the call fails at least in part.
     fn respond(call: Self::Call, fails: bool) -> Self::CallResult;
     /// The metadata that the machine is told first.
     fn image() -> MetadataImage {
@@ -88,7 +88,7 @@ fn producer() -> impl Strategy<Value = TransactionalProducer> {
     (1..4_i64).prop_map(|id| TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(0) })
 }
 
-/// A machine under test, with its unanswered requests.
+/// A machine under test, with its pending requests.
 struct Trial<M: TestedMachine> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,

@@ -49,7 +49,7 @@ impl TestedMachine for Transactions {
 
     fn settle(bench: &mut BenchOf<Transactions>) -> Vec<SeenOf<Transactions>> {
         let mut seen = Vec::new();
-        // The longest timeout, and a few pauses.
+        // Waits for the longest transaction timeout, and then for retries.
         for ms in [60_000, 2_000, 2_000] {
             while let Some(call) = bench.calls.pop() {
                 seen.extend(bench.respond_to_call(Transactions::respond(call, false)));
@@ -78,7 +78,7 @@ fn line() -> impl Strategy<Value = String> {
     })
 }
 
-/// What must never happen to a transaction.
+/// Checks the invariants of transactions.
 #[derive(Default)]
 pub struct Rules {
     stored: HashMap<Str, Arc<Transaction>>,

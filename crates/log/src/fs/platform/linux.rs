@@ -35,7 +35,7 @@ impl Platform for Linux {
     fn begin_write_back(&self, file: &File, offset: u64, length: u64) {
         let (offset, length) = (offset.cast_signed(), length.cast_signed());
         #[expect(unsafe_code, reason = "there is no safe binding of this call")]
-        // SAFETY: it takes no pointers, and the descriptor is open as long as `file`.
+        // SAFETY: the call takes no pointers, and the descriptor is open as long as `file`.
         let _begun = unsafe { libc::sync_file_range(file.as_raw_fd(), offset, length, libc::SYNC_FILE_RANGE_WRITE) };
     }
 
@@ -73,8 +73,8 @@ impl Platform for Linux {
         Ok(is_reliable.then_some(sync))
     }
 
-    /// Takes a record lock that belongs to the open file. The classic kind belongs to the process, which
-    /// loses it when it closes any descriptor of the file, as a refused second attempt does.
+    /// Takes an open file description (OFD) lock. A classic POSIX lock belongs to the process, which
+    /// loses it by closing any descriptor of the file, as a failed second attempt to lock does.
     fn lock_records(&self, file: &File) -> io::Result<()> {
         let whole_file = whole_file();
         #[expect(unsafe_code, reason = "rustix has no binding of this command")]
@@ -86,7 +86,7 @@ impl Platform for Linux {
         let error = io::Error::last_os_error();
         match error.raw_os_error() {
             Some(libc::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
-            // Sandboxes that emulate Linux may know only the classic kind.
+            // Sandboxes that emulate Linux may know only classic POSIX locks.
             Some(libc::EINVAL) => Ok(rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)?),
             _ => Err(error),
         }

@@ -17,7 +17,7 @@ pub(super) const NATIVE: &dyn Platform = &Portable;
 /// Syncs the whole volume that a directory is on.
 pub(super) type VolumeSync = fn(&File) -> io::Result<()>;
 
-/// The provided methods are the fallbacks. They cost speed but not durability.
+/// Platform-specific file operations. The default methods are portable fallbacks, which are slower but as durable.
 pub(super) trait Platform: Debug + Sync {
     /// Switches direct I/O on or off. Returns whether the file system agreed.
     fn set_direct(&self, _file: &File, _is_direct: bool) -> bool {
@@ -66,6 +66,7 @@ pub(super) struct Portable;
 impl Platform for Portable {}
 
 pub(super) fn whole_file() -> libc::flock {
-    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
+    let l_type = libc::F_WRLCK as libc::c_short;
+    let l_whence = libc::SEEK_SET as libc::c_short;
     libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 }
 }

@@ -208,7 +208,7 @@ fn nothing_young_uncommitted_or_unsafe_is_touched() {
     assert_eq!(due(&rig.log, first_segments_end), Some(first_segments_end));
     assert_eq!(due(&rig.log, first_segments_end - 1), None);
     assert!(whole < end);
-    // Whatever a recovery would have to check is not touched either.
+    // Records above the recovery point are not compacted either.
     rig.log.truncate_to(first_segments_end + 1).expect("cut");
     rig.append_keyed_rounds(4);
     assert_eq!(due(&rig.log, rig.log.log_end_offset()), Some(first_segments_end));
@@ -274,8 +274,7 @@ fn compaction_keeps_the_last_sequences_of_a_producer() {
     compact(&mut rig.log, NOW);
     let producers_left = |log: &Log| read_all(log).iter().filter(|b| b.header().has_producer_id()).count();
     assert_eq!(producers_left(&rig.log), 15, "five batches of each, without records");
-    // A replica that copies the log knows what a client may repeat, and so does this one without any
-    // snapshot.
+    // A replica that copies the log detects a producer's duplicates, and so does this log without any snapshot.
     let mut replica = Rig::new(compacted());
     for batch in read_all(&rig.log) {
         replica.log.append_as_follower(batch.into_bytes(), NOW).expect("copied");

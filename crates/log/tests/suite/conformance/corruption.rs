@@ -1,5 +1,5 @@
-//! One test for each kind of damage that the random test (`crate::corruption`) found, and what the log
-//! does about it.
+//! One test for each kind of corruption that the random test (`crate::corruption`) found, and what the log does about
+//! it.
 
 use std::path::Path;
 
@@ -33,8 +33,8 @@ fn batch_bytes(rig: &Rig) -> u64 {
     rig.all()[0].size_in_bytes() as u64
 }
 
-/// A batch's offset is not covered by its CRC. If damage raises one, the next batch seems wrong and
-/// the log seems to end above the recovery point. The rest must not be cut off as a torn tail.
+/// A batch's offset is not covered by its CRC. If corruption raises one, the next batch seems wrong and the log seems
+/// to end above the recovery point. The rest must not be truncated as a torn tail.
 #[test]
 fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     let mut rig = filled();
@@ -44,14 +44,14 @@ fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     let error = rig.try_open(false, 60).expect_err("it is flushed");
     assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset, .. } if offset == expected), "{error}");
     assert!(error.to_string().contains("restore this replica"), "{error}");
-    // After a clean shutdown the log is not scanned; reading the batch reports the damage.
+    // After a clean shutdown the log is not scanned; reading the batch reports the corruption.
     rig.open_again(true, 60);
     assert_eq!(rig.log.log_end_offset(), 60);
     let error = rig.log.read(expected, 1, Offset::MAX, true).expect_err("damage");
     assert!(matches!(error, ReadError::Corrupt { .. }), "{error}");
 }
 
-/// Above the recovery point, the damaged batch itself must be cut off, not the one after it.
+/// Above the recovery point, the corrupt batch itself must be truncated, not the one after it.
 #[test]
 fn the_invalid_batch_is_cut_off_and_not_the_next_one() {
     let mut rig = Rig::new(raftsman_log::LogConfig::default());
@@ -95,7 +95,7 @@ fn reads_never_return_a_corrupt_batch() {
             other => panic!("byte {at}, from {from}: {other:?}"),
         };
         assert!(corrupt(2) && corrupt(3), "byte {at}");
-        // The batches before the damage and those in other segments are still readable.
+        // The batches before the corruption and those in other segments are still readable.
         let front = rig.log.read(0, 10_000, Offset::MAX, true).expect("the first batch is good");
         assert_eq!((front.next_offset, front.len() as u64), (2, size), "byte {at}");
         let next: Offset = rig.file_names(".log")[1][..20].parse().expect("an offset");
@@ -301,8 +301,7 @@ fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
         );
         assert!(error.to_string().contains("leader-epoch-checkpoint"), "{error}");
 
-        // If it was not flushed, it is kept with everything after it, and reading it reports the
-        // damage.
+        // If the batch was not flushed, it is kept with everything after it, and reading it reports the corruption.
         let mut rig = two_epochs(0);
         flip(&rig, FIRST, position, mask);
         rig.fs.kill();
@@ -365,7 +364,7 @@ fn swapped_segments_are_detected() {
         let error = rig.try_open(false, recovery_point).expect_err("flushed batches are gone");
         assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset, .. } if offset == base), "{error}");
     }
-    // Nothing was flushed, so the log is truncated where the damage begins.
+    // Nothing was flushed, so the log is truncated where the corruption begins.
     rig.open_again(false, base);
     assert_eq!(rig.log.log_end_offset(), base);
 }
@@ -392,8 +391,8 @@ fn a_swap_file_must_end_where_another_segment_begins() {
     }
 }
 
-/// A read must report damage whether the file was truncated at the end of a batch or within one. It
-/// must neither hang nor return nothing.
+/// A read must report corruption whether the file was truncated at the end of a batch or within one. It must neither
+/// hang nor return nothing.
 #[test]
 fn reads_report_a_file_truncated_while_the_log_is_open() {
     for spared_bytes in [0, 30, 70] {
@@ -408,8 +407,7 @@ fn reads_report_a_file_truncated_while_the_log_is_open() {
     }
 }
 
-/// Recent appends are also in memory. A read from a sealed segment must still report damage to its
-/// file.
+/// Recent appends are also in memory. A read from a sealed segment must still report corruption of its file.
 #[test]
 fn a_sealed_segment_is_read_from_its_file() {
     let mut rig = Rig::new(LogConfig { tail_cache_bytes: 1 << 20, ..small_segments() });

@@ -102,8 +102,8 @@ fn the_file_is_rebuilt_when_it_is_lost_or_broken() {
     }
 }
 
-/// Truncates a follower as in KIP-595: it sends its end offset and last epoch, the leader answers
-/// where that epoch ends in its own log, and the follower truncates and asks again.
+/// Truncates a follower as in KIP-595: it sends its end offset and last epoch, the leader reports where that epoch ends
+/// in its own log, and the follower truncates and asks again.
 fn converge(leader: &Rig, follower: &mut Rig) -> usize {
     for round in 0.. {
         assert!(round < 20, "the loop must end");
@@ -185,8 +185,8 @@ fn a_torn_epoch_file_is_rebuilt() {
     assert_eq!(rig.all().len(), 2);
 }
 
-/// Otherwise the previous epoch would include the gap, and a former leader would keep its
-/// uncommitted records there.
+/// An epoch starts before a gap that precedes its first batch. Otherwise the previous epoch would include the gap, and
+/// a former leader would keep its uncommitted records there.
 #[test]
 fn an_epoch_starts_before_a_compaction_gap() {
     let mut rig = Rig::new(LogConfig::default());

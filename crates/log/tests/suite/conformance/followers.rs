@@ -1,4 +1,4 @@
-//! Which batches a follower accepts and which it refuses.
+//! Which batches a follower accepts and which it rejects.
 
 use bytes::{Bytes, BytesMut};
 use raftsman_log::{AppendError, LogConfig};

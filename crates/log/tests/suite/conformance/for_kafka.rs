@@ -1,4 +1,4 @@
-//! A directory that is given back to Kafka.
+//! Preparing a log directory for a rollback to Kafka.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;

@@ -41,7 +41,7 @@ fn offsets(rig: &Rig) -> Vec<Offset> {
     rig.all().iter().flat_map(|batch| batch.records()).map(|record| record.unwrap().offset).collect()
 }
 
-/// Followers and the cleaner append several batches at once.
+/// Followers and the cleaner append several batches in one write.
 #[test]
 fn an_index_entry_may_have_the_position_of_an_earlier_batch() {
     let mut rig = kafkas_rig(LogConfig::default());
@@ -51,7 +51,7 @@ fn an_index_entry_may_have_the_position_of_an_earlier_batch() {
     rig.replace(&name(0, "index"), &entries.map(u32::to_be_bytes).concat());
     rig.replace(&name(0, "timeindex"), &[&NOW.0.to_be_bytes()[..], &[0; 4]].concat());
     put_segment(&rig, 9, []);
-    // Whatever reads the segment from its start finds this.
+    // Corrupts a magic byte, so that any scan from the start of the segment fails.
     content[batch_bytes + 16] = 9;
     rig.replace(&name(0, "log"), &content);
     assert_eq!(rig.open_again(true, 9), Recovery::default());

@@ -124,7 +124,7 @@ impl World {
         (0..rounds).try_for_each(|_| self.append().and_then(|()| self.flush_around(|_| Ok(()))))
     }
 
-    /// One group commit, with something else between its beginning and its write.
+    /// One group commit, with the step `between` run between its beginning and its write.
     fn flush_around(&mut self, between: Step) -> Outcome {
         let tickets: Vec<_> = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
         between(self)?;
@@ -184,7 +184,7 @@ impl World {
         Ok(())
     }
 
-    /// The steps go on after a failure, as a broker does when the disk was full.
+    /// Runs all steps, and continues after a failure, as a broker does when the disk was full.
     fn live(&mut self) -> usize {
         let steps: [Step; 20] = [
             |world| world.produce(1),
@@ -204,7 +204,7 @@ impl World {
             World::delete_records,
             |world| world.produce(3),
             |world| world.cut(0).map(|()| world.replicas[0].flushed = 0..0),
-            // More than a file has room for.
+            // More records than fit into one journal file.
             |world| world.produce(15),
             World::turn,
             World::turn,

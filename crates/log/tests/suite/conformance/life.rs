@@ -60,7 +60,7 @@ enum Step {
         keys: usize,
     },
     Later,
-    /// A clean restart, which finds one of the producer snapshots damaged.
+    /// A clean restart, which finds one of the producer snapshots corrupt.
     Restart {
         corrupt: usize,
     },

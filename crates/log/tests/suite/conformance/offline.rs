@@ -1,4 +1,4 @@
-//! After a failed write a log refuses every call until it is opened again.
+//! After a failed write a log rejects every call until it is opened again.
 
 use std::io::ErrorKind;
 

@@ -31,7 +31,7 @@ fn repeats_of_the_last_five_get_the_first_offsets() {
         assert_eq!((info.first_offset, info.last_offset, info.appended_bytes), (original, original + 1, 0));
     }
     assert_eq!(rig.log.log_end_offset(), end, "a repeat appends nothing");
-    // These repeats are too old to be recognised, so they are refused and not reported as written.
+    // These repeats are too old to be recognised, so they are rejected and not reported as written.
     for i in 0..2 {
         assert_eq!(rejected(&mut rig, 5, 0, 2 * i).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     }

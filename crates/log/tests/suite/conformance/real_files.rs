@@ -87,8 +87,7 @@ fn run_all_operations<F: FileSystem + 'static>(real_fs: fn() -> F) {
     LogDirectory::open(Arc::new(real_fs()), place.path().join("logs")).expect("the lock is free again");
 }
 
-/// On tmpfs, and wherever else syncing the whole volume is not reliable, each log is synced by
-/// itself.
+/// On tmpfs, and wherever else syncing the whole volume is not reliable, each log is synced separately.
 #[test]
 #[cfg(target_os = "linux")]
 fn many_logs_are_flushed_where_the_volume_is_not_synced() {

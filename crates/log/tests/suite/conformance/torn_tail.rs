@@ -79,7 +79,7 @@ fn corruption_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     };
     assert_eq!((position, offset, recovery_point), (ends[1], 2, 6));
     assert_eq!(rig.content(FIRST), content, "the file must stay as it is");
-    // After the recovery point, the same damage is a torn tail.
+    // After the recovery point, the same corruption is a torn tail.
     let (log, recovery) = rig.try_open(false, 2).expect("opened");
     assert_eq!((log.log_end_offset(), recovery.truncated_bytes), (2, ends[3] - ends[1]));
 }

@@ -1,4 +1,4 @@
-//! The kinds of damage done to the files of a directory.
+//! The kinds of corruption applied to the files of a directory.
 
 use std::fmt;
 
@@ -44,7 +44,7 @@ pub enum Harm {
     Empty {
         path: String,
     },
-    /// The content is there twice.
+    /// The file's content is duplicated.
     Duplicated {
         path: String,
     },
@@ -68,7 +68,7 @@ impl fmt::Display for Harm {
 }
 
 impl Harm {
-    /// The extension of the damaged file.
+    /// The extension of the corrupt file.
     pub fn suffix(&self) -> &str {
         suffix(match self {
             Harm::Cut { path, .. }
@@ -85,7 +85,7 @@ impl Harm {
         })
     }
 
-    /// The files after the damage; `None` if nothing changed.
+    /// The files after the corruption; `None` if nothing changed.
     pub fn apply(&self, files: &Files, older: &Files) -> Option<Files> {
         let mut corrupt = files.clone();
         match self {
@@ -127,11 +127,10 @@ impl Harm {
     }
 }
 
-/// All kinds of damage to a directory: at every boundary, at every bit, and some at random places.
+/// All kinds of corruption of a directory: at every boundary, at every bit, and some at random places.
 pub fn every(world: &World, seed: u64) -> Vec<Harm> {
     let mut all = Vec::new();
-    // The directory's own files do not depend on what its logs contain, so they are damaged in two
-    // worlds only.
+    // The directory's own files do not depend on what its logs contain, so they are corrupted in two worlds only.
     let mine = |path: &&String| path.contains('/') || world.name.starts_with("kept");
     for (path, bytes) in world.files.iter().filter(|(path, _)| mine(path)) {
         of_file(world, path, bytes, seed, &mut all);

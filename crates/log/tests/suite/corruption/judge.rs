@@ -86,13 +86,13 @@ fn changes(world: &World, corrupt: &Files) -> BTreeMap<String, usize> {
     paths.filter_map(first_change).collect()
 }
 
-/// One damaged directory that is being checked.
+/// One corrupt directory that is being checked.
 struct Case<'a> {
     world: &'a World,
     changes: BTreeMap<String, usize>,
-    /// Every batch in any file of the undamaged directory.
+    /// Every batch in any file of the intact directory.
     written: Vec<(String, usize, RecordBatch)>,
-    /// The epochs and their start offsets in the damaged `leader-epoch-checkpoint`.
+    /// The epochs and their start offsets in the corrupt `leader-epoch-checkpoint`.
     stored_epochs: Vec<(i32, Offset)>,
 }
 
@@ -150,8 +150,8 @@ impl Case<'_> {
         self.written.iter().any(|(.., other)| other.bytes() == batch.bytes()) || self.moved_in_a_gap(batch).is_some()
     }
 
-    /// The original of `moved`, if damage has shifted that batch within a gap of a compacted log.
-    /// Its offset is not covered by its CRC, and no neighbour contradicts it.
+    /// The original of `moved`, if corruption has shifted that batch within a gap of a compacted log. Its offset is not
+    /// covered by its CRC, and no neighbour contradicts it.
     fn moved_in_a_gap(&self, moved: &RecordBatch) -> Option<&RecordBatch> {
         let batches = &self.world.truth.batches;
         let original = batches.values().find(|other| other.bytes()[8..] == moved.bytes()[8..])?;
@@ -161,7 +161,7 @@ impl Case<'_> {
         (self.world.config.compact && fits && self.is_changed(original)).then_some(original)
     }
 
-    /// The offset up to which the log is undamaged.
+    /// The offset up to which the log is intact.
     fn first_harm(&self) -> Offset {
         let harmed = self.world.truth.batches.values().find(|batch| self.is_harmed(batch));
         let extra = if self.harms_log() { self.world.truth.end } else { Offset::MAX };
@@ -169,7 +169,7 @@ impl Case<'_> {
     }
 }
 
-/// Checks a damaged directory.
+/// Checks a corrupt directory.
 pub fn judge(world: &World, corrupt: &Files) -> Result<Verdict, String> {
     let (changes, written) = (changes(world, corrupt), written(&world.files));
     let case = Case { world, changes, written, stored_epochs: stored_epochs(corrupt) };
@@ -228,7 +228,7 @@ fn judge_opened(case: &Case<'_>, opened: &mut Opened) -> Result<(), String> {
     judge_going_on(world, opened)
 }
 
-/// Every batch is at its old offset, or a read reports damage there.
+/// Every batch is at its old offset, or a read reports corruption there.
 fn judge_batches(case: &Case<'_>, log: &Log) -> Result<(), String> {
     let first_harm = case.first_harm();
     // A header that compaction left has no records that could be lost.
@@ -286,7 +286,7 @@ fn judge_walk(case: &Case<'_>, log: &Log, max_bytes: usize) -> Result<(), String
         let data = match log.read(from, max_bytes, Offset::MAX, true) {
             Ok(data) => data,
             Err(ReadError::Corrupt { .. }) if case.harms_log() || case.touches("leader-epoch") => {
-                // Like an operator, continue reading after the damage.
+                // Like an operator, continue reading after the corruption.
                 let Some(batch) = case.world.truth.batch_at(from) else { return Ok(()) };
                 from = batch.last_offset().max(from) + 1;
                 continue;

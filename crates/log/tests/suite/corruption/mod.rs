@@ -1,6 +1,6 @@
-//! What a log directory may do when its files are damaged: open with valid data only, or refuse and
-//! say which file is damaged, where, and what to do. It must never panic, return data that was not
-//! written, or lose flushed data silently.
+//! What a log directory may do when its files are corrupt: open with valid data only, or fail and say which file is
+//! corrupt, where, and what to do. It must never panic, return data that was not written, or lose flushed data
+//! silently.
 //!
 //! Every file of a few small directories is truncated, zeroed, swapped, duplicated, emptied,
 //! removed or replaced by an older version, at each boundary of its structure, and has every bit
@@ -20,7 +20,7 @@ use self::files::Files;
 use self::harm::Harm;
 use self::world::World;
 
-/// The default number of damaged states that the test tries.
+/// The default number of corrupt states that the test tries.
 const SAMPLE: usize = 2_000;
 /// How many failures of a kind are printed in full.
 const MAX_PRINTED: usize = 3;
@@ -109,7 +109,7 @@ fn corrupt_directories_never_return_wrong_data() {
     assert!(tally.failures.is_empty(), "of {} states{kinds}\n{told}", tally.states);
 }
 
-/// Undamaged directories must pass the checks, or the checks would prove nothing.
+/// Intact directories must pass the checks, or the checks would prove nothing.
 #[test]
 fn intact_directories_open_as_they_were() {
     for world in World::all() {

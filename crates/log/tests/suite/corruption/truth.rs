@@ -1,4 +1,4 @@
-//! The content of a log before it is damaged.
+//! The content of a log before it is corrupted.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! The directories that are damaged: a log with retention by time, a compacted one, and one with a
-//! single segment; closed cleanly, killed, or killed in the middle of a swap.
+//! The directories that are corrupted: a log with retention by time, a compacted one, and one with a single segment;
+//! closed cleanly, killed, or killed in the middle of a swap.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub struct World {
     pub files: Files,
     /// An earlier version of the same files.
     pub older: Files,
-    /// The entry in its recovery point checkpoint.
+    /// The entry in the directory's recovery point checkpoint.
     pub recovery_point: Offset,
     pub truth: Truth,
 }

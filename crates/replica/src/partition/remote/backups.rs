@@ -1,4 +1,4 @@
-//! The list of backups, which all deletions from the bucket consult.
+//! The list of backups, which all deletions from object storage consult.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::partition::core::Core;
 pub(super) struct Backups {
     /// The last listing and its expiry. Locked during the request, which all partitions share.
     listed: tokio::sync::Mutex<Option<(Result<ListedBackups, BucketError>, MonotonicTime)>>,
-    /// The metadata version at which this broker first saw each abandoned folder.
+    /// The metadata version at which this broker first saw each abandoned key prefix.
     abandoned: Mutex<BTreeMap<TopicId, u64>>,
 }
 
@@ -34,7 +34,7 @@ impl Remote {
         listed
     }
 
-    /// For each abandoned folder, a metadata version from which on no backup has its topic.
+    /// For each abandoned key prefix, a metadata version such that no backup at or after it contains the topic.
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));

@@ -16,17 +16,17 @@ use tokio::sync::Notify;
 use crate::FetchError;
 use crate::partition::Partition;
 
-/// How long a block stays for certain after it was loaded, and after it was read from.
+/// How long a block is protected from eviction after its download (`KEPT_UNREAD`) and after a read (`KEPT_IN_USE`).
 const KEPT_UNREAD: Duration = Duration::from_secs(5);
 pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
-/// A load that has not been asked for again within this time leaves the line.
+/// A queued download is dropped unless it is requested again within this time.
 const ASKED_WITHIN: Duration = Duration::from_secs(5);
 const MAX_WAITING: usize = 20_000;
-/// A load counts as at least this large, which also limits their number.
+/// The minimum size charged for a download, which also limits the number of concurrent downloads.
 const MIN_LOAD_BYTES: usize = 64 << 10;
-/// What an entry costs besides its object.
+/// The memory overhead of a cache entry.
 const ENTRY_BYTES: usize = 512;
-/// A read needs a manifest, a page and an index at the same time.
+/// The minimum cache size for manifests and indexes. A read needs a manifest, a page and an index at the same time.
 const MIN_SMALL_SHELF_BYTES: usize = 16 << 20;
 
 type Key = (TopicIdPartition, Address);
@@ -42,11 +42,11 @@ pub(crate) struct Cache {
 #[derive(Default)]
 struct Shelf {
     limit: usize,
-    /// Of the entries that are stored or loading.
+    /// The total size of the entries that are cached or being downloaded.
     bytes: usize,
     loading_bytes: usize,
     entries: BTreeMap<Key, Entry>,
-    /// The stored entries, by the number of their last use.
+    /// The cached entries in LRU order.
     by_use: BTreeMap<u64, Key>,
     uses: u64,
     waiting: VecDeque<Key>,
@@ -59,7 +59,7 @@ enum Entry {
 }
 
 struct Stored {
-    /// An error is reported at most once. The next request loads again.
+    /// The result of the download. An error is reported at most once, and the next request downloads again.
     object: Result<Object, FetchError>,
     bytes: usize,
     last_use: u64,
@@ -77,14 +77,15 @@ impl Cache {
         self.blocks.lock().bytes + self.small.lock().bytes
     }
 
-    /// Whether loads wait for room, which time may bring.
+    /// Whether downloads are queued for cache space. Space can become free when a block's protection expires.
     pub fn has_waiting(&self) -> bool {
         !self.blocks.lock().waiting.is_empty() || !self.small.lock().waiting.is_empty()
     }
 
-    /// Returns an object if it is here. A block is not pushed out before `kept_until`.
+    /// Returns the object if it is cached. A block is then protected from eviction until `kept_until`.
     pub(super) fn get(&self, at: TopicIdPartition, address: &Address, kept_until: MonotonicTime) -> Option<Object> {
-        let (key, mut shelf) = ((at, address.clone()), self.shelf(address).lock());
+        let key = (at, address.clone());
+        let mut shelf = self.shelf(address).lock();
         let Shelf { entries, by_use, uses, .. } = &mut *shelf;
         let Some(Entry::Stored(stored)) = entries.get_mut(&key) else { return None };
         *uses += 1;
@@ -96,11 +97,12 @@ impl Cache {
         stored.object.as_ref().ok().cloned()
     }
 
-    /// Has an object loaded, unless it is here. Returns whether it is. One that is asked for `ahead`
-    /// of its use is loaded only if there is plenty of room.
+    /// Queues a download unless the object is cached. Returns whether the object is cached. A prefetch
+    /// (`ahead`) is downloaded only if the protected blocks and downloads then fill at most half of the
+    /// space.
     ///
     /// # Errors
-    /// Its last load has failed.
+    /// The object's last download has failed.
     pub(super) fn request(
         &self,
         partition: &Arc<Partition>,
@@ -108,7 +110,8 @@ impl Cache {
         ahead: bool,
         now: MonotonicTime,
     ) -> Result<bool, FetchError> {
-        let (key, mut shelf) = ((partition.at, address.clone()), self.shelf(address).lock());
+        let key = (partition.at, address.clone());
+        let mut shelf = self.shelf(address).lock();
         if let Some(&Entry::Stored(Stored { object: Err(error), .. })) = shelf.entries.get(&key) {
             shelf.remove(&key);
             if !ahead {
@@ -130,13 +133,14 @@ impl Cache {
         Ok(false)
     }
 
-    /// Makes room for the loads that are next in line. Each must be followed by
+    /// Reserves cache space for the next queued downloads, and returns them. Each must be followed by
     /// [`end_load`](Cache::end_load).
     pub(super) fn begin_loads(&self, now: MonotonicTime) -> Vec<(Arc<Partition>, Address)> {
-        let (mut loads, mut left) = (Vec::new(), Vec::new());
+        let mut loads = Vec::new();
+        let mut left = Vec::new();
         self.small.lock().begin_loads(now, false, &mut loads, &mut left);
         self.blocks.lock().begin_loads(now, true, &mut loads, &mut left);
-        // A request that is still waiting asks again.
+        // Readers that still need a dropped download request it again.
         left.iter().for_each(|partition| partition.wake_readers());
         loads
     }
@@ -149,7 +153,8 @@ impl Cache {
         shelf.loading_bytes -= load_bytes(&key.1);
         shelf.bytes = shelf.bytes - load_bytes(&key.1) + bytes;
         shelf.uses += 1;
-        let (last_use, kept_until) = (shelf.uses, if is_kept { now + KEPT_UNREAD } else { now });
+        let last_use = shelf.uses;
+        let kept_until = if is_kept { now + KEPT_UNREAD } else { now };
         shelf.by_use.insert(last_use, key.clone());
         shelf.entries.insert(key, Entry::Stored(Stored { object, bytes, last_use, kept_until }));
         drop(shelf);
@@ -166,7 +171,7 @@ fn load_bytes(address: &Address) -> usize {
 }
 
 impl Shelf {
-    /// Adds to `left` the partitions whose loads have left the line.
+    /// Adds the downloads that fit to `loads`, and the partitions whose queued downloads have expired to `left`.
     fn begin_loads(
         &mut self,
         now: MonotonicTime,
@@ -179,14 +184,15 @@ impl Shelf {
         while let Some(key) = self.waiting.pop_front() {
             let Some(Entry::Waiting { partition, asked, is_ahead }) = self.entries.get(&key) else { continue };
             let bytes = load_bytes(&key.1);
-            // A block that is larger than the whole shelf is loaded alone.
+            // A block that is larger than the size limit is loaded alone.
             let fits = if *is_ahead { kept + bytes <= self.limit / 2 } else { kept == 0 || kept + bytes <= self.limit };
             match partition.upgrade() {
                 Some(partition) if now.since(*asked) > ASKED_WITHIN => left.push(partition),
                 Some(partition) if fits => {
                     self.make_space(bytes, now);
-                    (kept, self.bytes, self.loading_bytes) =
-                        (kept + bytes, self.bytes + bytes, self.loading_bytes + bytes);
+                    kept += bytes;
+                    self.bytes += bytes;
+                    self.loading_bytes += bytes;
                     loads.push((partition, key.1.clone()));
                     self.entries.insert(key, Entry::Loading);
                     continue;

@@ -17,7 +17,7 @@ use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
 /// The most changes in one request, so that they fit into one metadata entry.
 const MAX_BATCH: usize = 1000;
 
-/// A partition, and whether the change only advances its start. One of each kind may wait.
+/// A partition, and whether the change only advances its start. One request per key can be queued.
 type Key = (TopicIdPartition, bool);
 
 #[derive(Default)]
@@ -30,7 +30,8 @@ pub(crate) struct CommitQueue {
 pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
 
 impl CommitQueue {
-    /// Of two requests of one kind, the one that is based on more stays.
+    /// Queues a request. Of two requests with the same key, the queue keeps the one with the higher leader
+    /// epoch, and then the one with the higher start offset or base version.
     fn push(&self, partition: &Arc<Partition>, request: RemoteLogRequest) {
         let rank = |request: &RemoteLogRequest| match request.change {
             RemoteLogChange::AdvanceStart(start) => (request.leader_epoch, start.unsigned_abs()),
@@ -43,7 +44,7 @@ impl CommitQueue {
         self.wake.notify_one();
     }
 
-    /// All requests that still matter.
+    /// Takes the queued requests in batches, and drops those that are already applied or obsolete.
     pub fn take(&self) -> Vec<CommitBatch> {
         let waiting = std::mem::take(&mut *self.waiting.lock()).into_values();
         let live = waiting.filter_map(|(partition, request)| Some((partition.upgrade()?, request)));
@@ -57,7 +58,7 @@ impl CommitBatch {
         self.0.iter().map(|(_, request)| request.clone()).collect()
     }
 
-    /// Queues again what the controller has not taken. Returns whether it has taken anything.
+    /// Requeues the changes that the controller has not accepted. Returns whether any change was accepted.
     pub fn responded(self, remote: &Remote, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
         let mut is_any_taken = false;
         for (index, (partition, request)) in self.0.into_iter().enumerate() {
@@ -67,7 +68,7 @@ impl CommitBatch {
                     continue;
                 }
                 Ok(Some(ErrorCode::UnsupportedVersion)) => Some("not all nodes have been upgraded".to_owned()),
-                // The metadata here is behind, and will show why.
+                // This broker's metadata is stale. A later image will show why the change was rejected.
                 Ok(_) => None,
                 Err(failure) => Some(failure.to_string()),
             };
@@ -96,7 +97,8 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// Returns the remote log once the change has settled. `None` if the epoch is over.
+    /// Sends a change to the controller, and returns the remote log once the change is applied or obsolete.
+    /// `None` if the leader epoch has ended.
     pub(super) async fn commit_remote(
         self: &Arc<Self>,
         remote: &Remote,
@@ -111,7 +113,8 @@ impl Partition {
         self.await_remote(|state| state.has_settled(&request).then(|| current(state))).await
     }
 
-    /// Begins DeleteRecords on a tiered topic. The local records go when the metadata has the start.
+    /// Begins DeleteRecords on a tiered topic. The local records are deleted once the metadata has the new
+    /// start offset.
     pub(in crate::partition) fn request_remote_start(
         self: &Arc<Self>,
         deleted: RecordsDeleted,
@@ -121,8 +124,8 @@ impl Partition {
         Ok(deleted)
     }
 
-    /// Waits for what [`request_remote_start`](Self::request_remote_start) has begun. Returns the
-    /// start of a tiered log, and `None` at once for other logs.
+    /// Waits for what [`request_remote_start`](Self::request_remote_start) has begun. Returns the start of a
+    /// tiered log, and `None` immediately for other logs.
     pub async fn remote_start_moved(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {

@@ -21,7 +21,7 @@ use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
 use crate::{FetchError, FetchRead, Isolation};
 
-/// A piece ends with the read that reaches this size.
+/// The target size of an uploaded piece. The last read may exceed it.
 const PIECE_BYTES: usize = 32 << 20;
 /// How much is read under the replica's lock at a time.
 const READ_BYTES: usize = 512 << 10;
@@ -29,7 +29,7 @@ const READ_BYTES: usize = 512 << 10;
 #[derive(Default)]
 pub(in crate::partition) struct CopierSlot {
     is_queued: AtomicBool,
-    /// Locked while rounds run, so that there is one at a time.
+    /// Locked while the copier runs, so that only one round runs at a time.
     copier: tokio::sync::Mutex<Option<Box<Copier>>>,
 }
 
@@ -41,7 +41,7 @@ struct CopyingLeader {
 }
 
 impl Partition {
-    /// Has the copier run soon, if this replica leads and has to do with the bucket.
+    /// Schedules the copier if this replica leads and uses tiered storage or backups.
     pub fn queue_copier(self: &Arc<Self>) {
         let state = self.state.lock_for_visit();
         let uses_bucket = state.log.config().is_tiered || state.remote.log.is_some();
@@ -61,7 +61,7 @@ impl Partition {
         }
     }
 
-    /// Runs rounds until nothing is left or one fails.
+    /// Runs copier rounds until no work is left or a round fails.
     pub(super) async fn run_copier(self: Arc<Self>, remote: Arc<Remote>) {
         let mut slot = self.copier.copier.lock().await;
         self.copier.is_queued.store(false, Ordering::Release);
@@ -103,7 +103,7 @@ impl Partition {
         for offset in copier.corrupt_offsets() {
             self.report_corrupt_object(*offset, &format!("the object at offset {offset} is marked as corrupt"));
         }
-        // Before its search, the copier may still find a newer manifest.
+        // Corruption is reported only after the copier has searched object storage, which may have a newer manifest.
         if let Some(CopyError::Bucket(error)) = error
             && error.is_corruption()
             && copier.has_searched()
@@ -136,7 +136,7 @@ impl Partition {
         self.core.image().cluster_id.as_ref().map(|cluster_id| ObjectPrefix::new(cluster_id, self.at))
     }
 
-    /// What a leader has in the bucket, and what is late. Needs no answer from the bucket.
+    /// A leader's remote log and upload lag, for metrics. Sends no request to object storage.
     pub(in crate::partition) fn measure_remote(&self, state: &ReplicaState) -> Option<RemoteMeasures> {
         let log = state.remote.log.as_deref().filter(|_| state.copying_epoch().is_some())?;
         // A log that cannot be read has its own alert.
@@ -175,12 +175,13 @@ impl CopyingLeader {
         }
     }
 
-    /// Uses the locked replica on a thread that may block, if it still leads in this epoch.
+    /// Runs `work` with the state locked, on a thread that may block, if the replica still leads in this epoch.
     async fn with_state<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Arc<Partition>, &mut ReplicaState) -> Result<T, CopyError> + Send + 'static,
     ) -> Result<T, CopyError> {
-        let (partition, epoch) = (Arc::clone(&self.partition), self.epoch);
+        let partition = Arc::clone(&self.partition);
+        let epoch = self.epoch;
         let locked = move || {
             let mut state = partition.state.lock();
             if state.copying_epoch() != Some(epoch) {
@@ -223,7 +224,9 @@ impl Leader for CopyingLeader {
 
     fn unique_name(&self) -> String {
         // The time is needed because both epochs repeat after the metadata was restored from a copy.
-        let (core, time, writer_id) = (&self.partition.core, self.now().0.unsigned_abs(), self.remote.config.writer_id);
+        let core = &self.partition.core;
+        let time = self.now().0.unsigned_abs();
+        let writer_id = self.remote.config.writer_id;
         format!("{}-{}-{time}-{writer_id}", core.broker_epoch().0.unsigned_abs(), core.next_id())
     }
 
@@ -233,17 +236,19 @@ impl Leader for CopyingLeader {
     }
 
     async fn local_log(&self) -> Result<LocalLog, CopyError> {
-        let (backup_interval, delete_delay) = (self.remote.config.backup_interval, self.remote.config.delete_delay);
+        let backup_interval = self.remote.config.backup_interval;
+        let delete_delay = self.remote.config.delete_delay;
         self.with_state(move |partition, state| {
             let keeps_objects = !partition.core.may_delete_objects();
             let mut policy =
                 Policy { backup_interval, delete_delay, keeps_objects, ..partition.settings.read().tiering };
-            // An unconfirmed policy neither expires records nor ends tiering.
+            // Settings that the controller has not recently confirmed must neither expire records nor disable tiering.
             if partition.cleanup(state).is_none() {
                 policy.retention = Retention::default();
                 policy.is_tiered |= state.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Tiered);
             }
-            let (log, start) = (&state.log, state.log.log_start_offset());
+            let log = &state.log;
+            let start = state.log.log_start_offset();
             if let Some(remote) = state.tiered().filter(|remote| remote.start < remote.end && remote.end < start)
                 && state.remote.has_searched
             {
@@ -280,7 +285,8 @@ impl Leader for CopyingLeader {
     }
 
     async fn read(&self, from: Offset, upto: Offset) -> Result<Batches, CopyError> {
-        let (partition, epoch) = (Arc::clone(&self.partition), self.epoch);
+        let partition = Arc::clone(&self.partition);
+        let epoch = self.epoch;
         blocking(move || read_piece(&partition, epoch, from, upto)).await.unwrap_or(Err(CopyError::Superseded))
     }
 
@@ -310,7 +316,7 @@ impl Leader for CopyingLeader {
                 return Err(local("the disk is full"));
             }
             state.log.defer_writes(false);
-            // One at a time, because an append does not begin a new segment in its middle.
+            // Batches are appended one at a time, because the log rolls segments only between appends.
             for batch in split_batches(batches, false) {
                 let appended =
                     state.log.append_as_follower(batch.map_err(local)?.into_bytes(), partition.core.wall_time());
@@ -323,7 +329,8 @@ impl Leader for CopyingLeader {
 
     async fn end_download(&self) -> Result<(), CopyError> {
         self.while_restoring(move |partition, state| {
-            let (now, epoch) = (partition.core.wall_time(), state.latest_epoch());
+            let now = partition.core.wall_time();
+            let epoch = state.latest_epoch();
             for open in state.log.active_producers().into_iter().filter(|producer| producer.transaction_start >= 0) {
                 let marker = TransactionMarker {
                     producer_id: open.id,
@@ -349,7 +356,8 @@ fn read_piece(
     mut from: Offset,
     upto: Offset,
 ) -> Result<Batches, CopyError> {
-    let (mut batches, mut bytes) = (Batches::default(), 0);
+    let mut batches = Batches::default();
+    let mut bytes = 0;
     while from < upto && bytes < PIECE_BYTES {
         let read = FetchRead {
             fetch_offset: from,
@@ -363,7 +371,7 @@ fn read_piece(
         let fetched = partition.fetch_without_waiting(read);
         let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
             Ok(fetched) if !fetched.is_pending => fetched,
-            // The records before a damaged batch can be copied.
+            // The records before a corrupt batch can be copied.
             Err(FetchError::Corrupt | FetchError::Repairing) if bytes > 0 => break,
             Err(
                 error @ (FetchError::Corrupt

@@ -1,8 +1,8 @@
 //! A replica's records in object storage. `raftsman-tiering` has the formats and the rules.
 //!
-//! The [`Log`](raftsman_log::Log) stays local, and followers know only that. A leader shows clients
-//! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here
-//! waits for the bucket under a replica's lock or on a thread that serves clients.
+//! The [`Log`](raftsman_log::Log) stays local, and followers know only the local log. A leader shows clients
+//! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here waits for
+//! object storage under a replica's lock or on a thread that serves clients.
 
 mod backups;
 mod cache;
@@ -32,15 +32,15 @@ use crate::metered_bucket::MeteredBucket;
 use crate::partition::core::Core;
 use crate::{BoxFuture, RemoteConfig};
 
-/// The most requests at a time, for copying and for reading each.
+/// The limit on concurrent object storage requests. Copying and reading each have their own.
 const MAX_REQUESTS: usize = 64;
 
-/// What the replicas of a broker with a bucket share.
+/// The object storage state that all replicas of a broker share.
 pub(crate) struct Remote {
     pub config: RemoteConfig,
     pub copying: MeteredBucket,
     pub reading: MeteredBucket,
-    /// How many pieces may be in memory, and a permit for each.
+    /// The limit on concurrent uploads, each of which holds a piece in memory, and the semaphore that enforces it.
     turns: Mutex<(usize, Arc<Semaphore>)>,
     pub cache: Cache,
     pub commits: CommitQueue,
@@ -50,18 +50,18 @@ pub(crate) struct Remote {
     pub work: Notify,
 }
 
-/// A replica's part of that, behind its lock.
+/// One replica's object storage state, protected by the replica's lock.
 #[derive(Default)]
 pub(super) struct RemoteState {
-    /// As in the metadata.
+    /// The remote log as recorded in the metadata.
     log: Option<Arc<RemoteLog>>,
     /// Set while this replica is the leader in the metadata, but has to download its log first.
     is_restoring: bool,
     /// No compaction begins while the copier replaces the backup.
     pub pauses_compaction: bool,
-    /// Whether the copier has searched the bucket for records that the metadata does not know of.
+    /// Whether the copier has searched object storage for records that the metadata does not know of.
     has_searched: bool,
-    /// Dropped when the remote log, the role or the settings change.
+    /// The senders are dropped to wake their tasks when the remote log, the role or the settings change.
     waiters: Vec<oneshot::Sender<()>>,
     /// When a consumer last reached the end of a block.
     block_finished: Option<MonotonicTime>,
@@ -97,13 +97,13 @@ impl Remote {
         }
     }
 
-    /// How long ListOffsets waits for the bucket, unless its client says otherwise.
+    /// How long ListOffsets waits for object storage, unless the request has a timeout.
     pub fn lookup_timeout(&self, image: &MetadataImage, broker: BrokerId) -> Duration {
         let altered = image.broker_setting(broker, node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
         altered.map_or(self.config.lookup_timeout, |ms| Duration::from_millis(ms.unsigned_abs()))
     }
 
-    /// The copiers that are due, and the loads that the cache has room for. They run side by side.
+    /// The copiers that are due, and the loads that the cache has space for. They run concurrently.
     pub fn take_work(self: &Arc<Self>, core: &Core) -> Vec<BoxFuture<'static, ()>> {
         let due = std::mem::take(&mut *self.due_copiers.lock());
         let mut work: Vec<BoxFuture<'static, ()>> = Vec::new();
@@ -123,7 +123,9 @@ fn turns(count: usize) -> (usize, Arc<Semaphore>) {
 
 impl RemoteState {
     pub fn end_role(&mut self) {
-        (self.is_restoring, self.pauses_compaction, self.has_searched) = (false, false, false);
+        self.is_restoring = false;
+        self.pauses_compaction = false;
+        self.has_searched = false;
         self.changed();
     }
 
@@ -133,7 +135,7 @@ impl RemoteState {
 }
 
 impl Partition {
-    /// Takes the remote log from the metadata, before the role.
+    /// Applies the remote log from the metadata. Call it before the replica's role is applied.
     pub fn set_remote_log(self: &Arc<Self>, log: Option<&Arc<RemoteLog>>) {
         let mut state = self.state.lock();
         if state.remote.log.as_ref() != log {
@@ -156,15 +158,18 @@ impl Partition {
         }
     }
 
-    /// The bucket wins: it has only committed records. A new leader that lacks some of them, or has
-    /// others in their place after an unclean election, starts again where they end.
+    /// Aligns a new leader's log with the remote log, which takes precedence because it has only committed
+    /// records. If the local log is shorter, or diverges after an unclean election, it is reset to the remote
+    /// log's end.
     pub(super) fn continue_remote_log(
         self: &Arc<Self>,
         state: &mut ReplicaState,
         is_unclean: bool,
     ) -> Result<(), LogError> {
         let Some(log) = state.tiered().cloned() else { return Ok(()) };
-        let (start, end, next) = (state.log.log_start_offset(), state.log.log_end_offset(), log.next_offset());
+        let start = state.log.log_start_offset();
+        let end = state.log.log_end_offset();
+        let next = log.next_offset();
         if end < next || (is_unclean && !state.continues(&log)) {
             if next <= end {
                 self.quarantine_tail(state, start)?;
@@ -182,7 +187,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Waits until `outcome` has one. It is asked again when the remote log, the role or the
+    /// Waits until `outcome` returns `Some`. `outcome` is called again when the remote log, the role or the
     /// settings change.
     async fn await_remote<T>(&self, outcome: impl Fn(&ReplicaState) -> Option<T>) -> T {
         loop {
@@ -203,13 +208,13 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// Keeps a new leader from leading until it has downloaded its log. Returns whether it has to.
+    /// Keeps a new leader from leading until it has downloaded its log. Returns whether a download is needed.
     pub(super) fn begin_restoring(&mut self) -> bool {
         self.remote.is_restoring = self.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Restoring);
         self.remote.is_restoring
     }
 
-    /// The remote log, if it is the older part of what clients read.
+    /// The remote log of a tiered topic, which clients can read. `None` if the remote log is only a backup.
     pub(super) fn tiered(&self) -> Option<&Arc<RemoteLog>> {
         self.remote.log.as_ref().filter(|log| log.usage == RemoteLogUse::Tiered && self.log.config().is_tiered)
     }
@@ -234,7 +239,8 @@ impl ReplicaState {
         }
     }
 
-    /// Whether the local log has the remote log's last record, unless it has deleted that.
+    /// Whether the local log continues the remote log: it reaches the remote end, and has the same leader
+    /// epoch there. The epochs are not compared if the local record is already deleted.
     fn continues(&self, remote: &RemoteLog) -> bool {
         let is_comparable = remote.bytes > 0 && remote.end > self.log.log_start_offset();
         remote.next_offset() <= self.log.log_end_offset()
@@ -248,8 +254,8 @@ impl ReplicaState {
     }
 }
 
-/// Runs work that may wait for a disk or take long. A simulation has no runtime, and runs it at
-/// once. `None` if the broker is stopping.
+/// Runs work that may wait for a disk or take long. A simulation has no runtime, and runs the work inline.
+/// `None` if the broker is stopping.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     match tokio::runtime::Handle::try_current() {
         Ok(runtime) => runtime.spawn_blocking(work).await.ok(),

@@ -21,7 +21,7 @@ use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
 /// How long a failed load takes at least, so that clients do not repeat it in a tight loop.
 const FAILURE_PAUSE: Duration = Duration::from_millis(500);
-/// How often a lookup asks again for an object, which keeps its place in line.
+/// How often a lookup requests an object again, so that the queued download does not expire.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Partition {
@@ -29,11 +29,13 @@ impl Partition {
     /// the partition's readers are woken when they have been loaded.
     pub(in crate::partition) fn fetch_remote(
         self: &Arc<Self>,
-        (log, local_start): (&RemoteLog, Offset),
+        log: &RemoteLog,
+        local_start: Offset,
         read: FetchRead,
         mut fetched: Fetched,
     ) -> Result<Fetched, FetchError> {
-        let (remote, now) = (self.core.remote.as_ref().ok_or(FetchError::Bucket)?, self.core.now());
+        let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
+        let now = self.core.now();
         let objects = |address: &Address| remote.cache.get(self.at, address, now + KEPT_IN_USE);
         let reader = Reader { log, objects: &objects };
         let batches = loop {
@@ -64,14 +66,13 @@ impl Partition {
                 last_stable_offset: aborted.first_offset,
             }));
         }
-        // A slice would keep its whole block in memory after the eviction, for as long as a slow
-        // consumer takes to read it.
+        // The records are copied, because a slice would keep its whole block in memory after the eviction,
+        // for as long as a slow consumer takes to read it.
         fetched.chunks.extend((!batches.bytes.is_empty()).then(|| Bytes::copy_from_slice(&batches.bytes)));
         Ok(Fetched { next_offset: batches.next_offset, is_remote: true, ..fetched })
     }
 
-    /// Answers ListOffsets for a time or for the largest timestamp, if the record is only in the
-    /// bucket.
+    /// Serves ListOffsets for a time or for the largest timestamp, if the record is only in object storage.
     pub async fn look_up_remote(
         self: &Arc<Self>,
         timestamp: i64,
@@ -94,10 +95,11 @@ impl Partition {
             let wanted = if timestamp == MAX_TIMESTAMP { reader.largest_timestamp()? } else { timestamp };
             if wanted < least { Ok(None) } else { reader.find(wanted, local_start) }
         };
-        // The search keeps its few objects, so that the cache need not have them all at once.
+        // The search keeps its few objects, so that the cache need not have them all at the same time.
         let mut objects = BTreeMap::new();
         loop {
-            let (log, had) = (Arc::clone(&log), objects.clone());
+            let log = Arc::clone(&log);
+            let had = objects.clone();
             let search = move || find(&Reader { log: &log, objects: &|address| had.get(address).cloned() });
             let attempt = blocking(move || contain("a search in the bucket", search)).await;
             match attempt.ok_or(FetchError::NotLeaderOrFollower)?.map_err(|_| FetchError::Panicked)? {
@@ -114,8 +116,7 @@ impl Partition {
         }
     }
 
-    /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), also for epochs that only
-    /// the bucket has.
+    /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), also for epochs that only object storage has.
     pub async fn epoch_end(
         self: &Arc<Self>,
         current_leader_epoch: Option<LeaderEpoch>,
@@ -143,7 +144,8 @@ impl Partition {
     async fn await_object(self: &Arc<Self>, address: &Address) -> Result<Object, FetchError> {
         let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
         loop {
-            let (loaded, now) = (pin!(remote.cache.loaded.notified()), self.core.now());
+            let loaded = pin!(remote.cache.loaded.notified());
+            let now = self.core.now();
             if let Some(object) = remote.cache.get(self.at, address, now) {
                 return Ok(object);
             }

@@ -12,7 +12,7 @@ use crate::FetchError;
 use crate::partition::Partition;
 
 impl Partition {
-    /// Has the object that begins at this offset checked, and repaired if it is corrupt.
+    /// Schedules a check of the object that begins at this offset, and its repair if it is corrupt.
     pub(super) fn report_corrupt_object(&self, offset: Offset, cause: &str) {
         if self.core.object_findings.report((self.at, offset), &self.topic, cause) {
             tracing::warn!(partition = %self.name(), "checking tiered storage: {cause}");
@@ -30,8 +30,8 @@ impl Partition {
         }
     }
 
-    /// Reads the first piece from an offset on, past the cache, and reports it if it is corrupt. Only the
-    /// leader of a tiered log finds a piece.
+    /// Reads the first piece from an offset on, bypassing the cache, and reports it if it is corrupt. Only
+    /// the leader of a tiered log finds a piece.
     ///
     /// # Errors
     /// The object storage is unavailable.

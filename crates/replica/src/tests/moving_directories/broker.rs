@@ -75,7 +75,7 @@ pub(crate) struct Broker {
     pub(crate) replicas: SteppedReplicas,
     /// Whether the controllers are reachable.
     pub(crate) has_controllers: bool,
-    /// Whether the journals turn when they are due.
+    /// Whether the journals rotate when they are due.
     pub(crate) writes_behind: bool,
     pub(crate) acked: Vec<String>,
 }

@@ -17,7 +17,7 @@ fn deleted_records_are_out_of_range_at_once_and_their_objects_go() {
     tiering.await_no_garbage();
     assert_eq!((tiering.bucket.memory.objects().len(), tiering.read(3)), (3, vec![4]));
 
-    // Beyond what is copied, and while the bucket is down.
+    // Deletes beyond the uploaded records, during an object storage outage.
     tiering.fail(Some(""));
     tiering.write(&[5, 6]);
     assert_eq!(tiering.delete_before(5), Ok(5));

@@ -1,4 +1,4 @@
-//! Tiered storage and backups on real replicas, with a bucket in memory. The tickets are faults that
+//! Tiered storage and backups on real replicas, with object storage in memory. The tickets are bugs that
 //! Kafka or Redpanda had.
 
 mod backups;
@@ -28,11 +28,11 @@ use crate::{
 };
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// Every record leaves the disks as soon as it is copied, and stays in the bucket.
+/// Every record leaves the disks as soon as it is copied, and stays in object storage.
 const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("retention.ms", "-1"), ("local.retention.ms", "0")];
 
-/// A bucket whose requests fail if their key ends in a certain way. Failed writes take effect.
+/// Object storage whose requests fail for keys with a given suffix. Failed writes still take effect.
 #[derive(Debug, Default)]
 struct FailingBucket {
     memory: MemoryBucket,
@@ -67,7 +67,7 @@ impl Bucket for FailingBucket {
     }
 }
 
-/// A cluster with a bucket, and the broker that leads its partition.
+/// A cluster with object storage, and the broker that leads its partition.
 struct Tiering {
     cluster: Cluster,
     bucket: Arc<FailingBucket>,
@@ -222,7 +222,7 @@ impl Tiering {
         self.block_on(self.leader, listed).map(|listed| listed.offset)
     }
 
-    /// Waits until the bucket has exactly the objects of the current manifest.
+    /// Waits until object storage has exactly the objects of the current manifest.
     fn await_no_garbage(&self) {
         await_condition("unused objects are deleted", || {
             let (log, prefix) = (self.remote(), ObjectPrefix::new("test", AT));

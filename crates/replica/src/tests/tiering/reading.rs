@@ -120,7 +120,7 @@ fn a_corrupt_object_is_never_served() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     let (key, object) = tiering.bucket.memory.objects().into_iter().find(|(key, _)| key.ends_with(".log")).unwrap();
-    // The base offset, which the batch's checksum leaves out, and a record.
+    // Corrupts the base offset, which the batch's checksum leaves out, and a record.
     for position in [7, object.len() - 1] {
         let mut corrupt = object.to_vec();
         corrupt[position] ^= 1;

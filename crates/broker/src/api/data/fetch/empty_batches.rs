@@ -7,7 +7,7 @@ use raftsman_records::{BatchHeader, Chunks};
 use raftsman_replica::{FetchError, FetchRead, Fetched, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 
-/// The most reads for one partition of a request that look for a batch with records.
+/// The maximum number of reads per partition that are spent on skipping empty batches.
 const MAX_READS: usize = 256;
 
 /// Reads batches that have records. If only empty ones are left to read, returns the last of them,
@@ -43,7 +43,7 @@ pub(super) fn append_records(chunks: &mut Chunks, more: Chunks) {
     }
 }
 
-/// Removes the empty batches without copying the others, and returns the last of them.
+/// Removes the empty batches without copying any data, and returns the last empty batch.
 fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
     chunks.iter().find_map(|chunk| first_empty(chunk))?;
     let mut last_empty = None;

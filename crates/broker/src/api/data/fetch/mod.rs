@@ -20,7 +20,6 @@ use crate::api::fetch_sessions::{Fetch, Partitions};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context, HandlerResponse};
 
-/// Answers a consumer's fetch.
 pub async fn handle(
     ctx: &Context,
     mut request: FetchRequest,
@@ -68,8 +67,8 @@ pub async fn handle(
     Ok(HandlerResponse { memory: Some(memory), ..response::respond(ctx, fetch, responses, version).into() })
 }
 
-/// An answer without partitions tells clients that the fetch was throttled (KIP-219). The
-/// partitions that it leaves out stay due in the session.
+/// A response without partitions tells clients that the fetch was throttled (KIP-219). The partitions that it leaves
+/// out stay due in the session.
 fn throttled(fetch: Fetch<'_>, throttle: Duration) -> HandlerResponse<FetchResponse> {
     let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
     HandlerResponse { response: Some(FetchResponse { session_id, ..Default::default() }), throttle, memory: None }

@@ -4,7 +4,7 @@ use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use crate::api::Context;
 
-/// The follower that a consumer in this rack should read from. `None` if the leader is as near, or if
+/// The follower that a consumer in this rack should read from. `None` if the leader is in that rack, or if
 /// `replica.selector.class` does not ask for it.
 pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset, rack: &str) -> Option<BrokerId> {
     let config = &ctx.state.config;
@@ -17,7 +17,7 @@ pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset,
         let registered = image.broker(*broker).filter(|broker| broker.rack.as_deref() == Some(rack));
         registered.is_some_and(|broker| broker.listener(&ctx.peer.listener).is_some())
     });
-    // Spreads a topic's partitions over several near followers.
+    // Spreads a topic's partitions over several followers in the rack.
     near.get(at.partition as usize % near.len().max(1)).copied()
 }
 

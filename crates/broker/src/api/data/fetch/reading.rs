@@ -16,16 +16,15 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
 use crate::reserved_read::read_reserved;
 
-/// From this version on a request has a limit for the whole answer, and one batch may exceed it
-/// (KIP-74).
+/// From this version on a request has a limit for the whole response, and one batch may exceed it (KIP-74).
 const RESPONSE_LIMIT_FROM: i16 = 3;
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 6;
 /// From this version on clients read from followers (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
-/// After this many bytes a fetch lets the other connections of its thread go first.
+/// After reading this many bytes, a fetch yields to the other connections of its network thread.
 const BYTES_IN_A_ROW: usize = 512 << 10;
-/// How often a waiting fetch that holds records checks whether others need their memory.
+/// How often a waiting fetch that holds records checks whether other requests need that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
 /// The parameters that apply to all partitions of a request.
@@ -37,9 +36,9 @@ pub(super) struct FetchParameters<'a> {
     pub isolation: Isolation,
     pub bytes_max: usize,
     bytes_min: usize,
-    /// When the client is answered even if there is nothing.
+    /// When `fetch.max.wait.ms` expires, and the response is sent even without records.
     deadline: Instant,
-    /// Whether the answer may leave out partitions, because the request continues a session.
+    /// Whether the response may leave out partitions, because the request continues a session.
     is_incremental: bool,
 }
 
@@ -70,7 +69,7 @@ pub(super) struct PartitionRead {
     /// The partition, if the broker knows it.
     pub at: Option<TopicIdPartition>,
     pub result: Result<Fetched, ErrorCode>,
-    /// The follower that the client should ask instead.
+    /// The preferred read replica (KIP-392).
     pub nearest: Option<BrokerId>,
     /// Whether the next batch exceeds the client's limits, so that reading it again would be in vain.
     is_full: bool,
@@ -83,17 +82,17 @@ pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 struct Pass {
     /// The bytes of all records in the response, including those of earlier passes.
     bytes: usize,
-    /// Whether a partition has something other than records that the client should get at once.
+    /// Whether a partition has an error, a diverging epoch or a preferred read replica, which is sent immediately.
     is_urgent: bool,
     has_remote_records: bool,
-    /// Whether records are still being loaded from the bucket.
+    /// Whether records are still being loaded from object storage.
     is_pending: bool,
     /// Whether records were left out because the response budget had no space for them.
     lacks_memory: bool,
 }
 
-/// Reads the due partitions until there is enough for an answer or the deadline has passed. With
-/// `is_kept`, partitions without news are not due in the session's next request.
+/// Reads the due partitions until there is enough for a response or the deadline has passed. With `is_kept`, unchanged
+/// partitions are not due in the session's next request.
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
@@ -101,7 +100,7 @@ pub(super) async fn read(
     is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
-    // Most requests are answered at once, and watching costs something for each partition.
+    // Without a session, the first pass watches no partitions: each watch has a cost, and most requests never wait.
     let mut reader =
         Reader { ctx, terms, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
     loop {
@@ -117,14 +116,14 @@ pub(super) async fn read(
         }
         let is_enough = pass.is_urgent || pass.bytes >= terms.bytes_min || session.partitions.len() == 0;
         let holds_up_others = pass.bytes > 0 && ctx.state.responses.is_exhausted();
-        // As in Kafka, a completed read from the bucket does not wait for `fetch.min.bytes`.
+        // As in Kafka, a completed read from object storage does not wait for `fetch.min.bytes`.
         let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
         let now = Instant::now();
         if is_enough || holds_up_others || is_complete || now >= terms.deadline {
             return reader.responses;
         }
         if !reader.watches {
-            // Another pass sees what was committed since the first.
+            // Read again before waiting, because records committed before the watches exist would cause no wakeup.
             reader.watches = true;
             continue;
         }
@@ -145,14 +144,15 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Reads each due partition once, within the limits. Those that are watched and have nothing
-    /// more to read are not due any more. An incremental fetch stops reading when its answer is full.
+    /// Reads each due partition once, within the limits. Partitions that are watched and have nothing more to read are
+    /// not due any more. An incremental fetch stops reading when its response is full.
     async fn read_due(&mut self, session: &mut Session) {
         let Reader { ctx, terms, .. } = *self;
         self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
-        // A later pass has to check all answers of the one before.
+        // Only the first pass may stop early, because later passes have to recheck all earlier results.
         let may_stop = terms.is_incremental && self.responses.is_empty();
-        let (mut unfinished, mut is_full) = (Vec::new(), false);
+        let mut unfinished = Vec::new();
+        let mut is_full = false;
         let mut bytes_at_last_pause = self.pass.bytes;
         while !is_full && let Some(number) = session.partitions.next_due() {
             if self.pass.bytes >= bytes_at_last_pause + BYTES_IN_A_ROW {
@@ -191,8 +191,8 @@ impl Reader<'_> {
         session.partitions.put_back(&unfinished);
     }
 
-    /// Returns the records of an earlier pass together with those that follow them. The caller adds
-    /// the bytes of all to the pass.
+    /// Reads a partition, and returns the records of the earlier pass followed by the new records. The caller adds
+    /// their combined size to `pass.bytes`.
     async fn read_partition(
         &mut self,
         at: Result<TopicIdPartition, ErrorCode>,
@@ -234,7 +234,8 @@ impl Reader<'_> {
     ) -> Result<Fetched, ErrorCode> {
         let Reader { ctx, terms, .. } = *self;
         down_conversion::check(ctx, at, terms.version)?;
-        let (kept, may_read) = (earlier.map_or(0, Fetched::bytes), response.nearest.is_none() && !response.is_full);
+        let kept = earlier.map_or(0, Fetched::bytes);
+        let may_read = response.nearest.is_none() && !response.is_full;
         let space = terms.bytes_max.saturating_sub(self.pass.bytes + kept);
         let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // A batch larger than every limit still has to be sent, or the consumer would be stuck
@@ -257,7 +258,8 @@ impl Reader<'_> {
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
         if !fits {
-            (fetched.chunks, fetched.next_offset) = (Default::default(), read.fetch_offset);
+            fetched.chunks = Default::default();
+            fetched.next_offset = read.fetch_offset;
             fetched.aborted.iter_mut().for_each(Vec::clear);
         }
         let has_more = fetched.diverging.is_none()
@@ -306,7 +308,7 @@ fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPar
         }
         TopicKey::Name(name) => (name, image.topic_by_name(name)),
     };
-    // A refused client must not learn whether the name exists.
+    // Authorization comes first, so that an unauthorized client cannot learn whether the topic exists.
     if !ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
@@ -315,8 +317,8 @@ fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPar
     Ok(TopicIdPartition { topic_id: topic.id, partition })
 }
 
-/// The error code, or a similar one that older clients know and after which they look for the
-/// leader again.
+/// Replaces errors that this version does not know with NOT_LEADER_OR_FOLLOWER, so that the client refreshes its
+/// metadata.
 fn as_known_in(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::KafkaStorageError | ErrorCode::OffsetNotAvailable if version < STORAGE_ERROR_FROM => {

@@ -10,8 +10,7 @@ use crate::api::Context;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::fetch_sessions::{Fetch, TopicKey};
 
-/// From this version on an answer can name the leader (KIP-595), and from the next one on its
-/// address (KIP-951).
+/// The first versions whose responses carry the current leader (KIP-595) and its endpoint (KIP-951).
 const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
@@ -19,7 +18,8 @@ const ENDPOINTS_FROM: i16 = 16;
 pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, replies: PartitionReads, version: i16) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
-    let (is_incremental, is_kept) = (fetch.is_incremental(), fetch.is_kept());
+    let is_incremental = fetch.is_incremental();
+    let is_kept = fetch.is_kept();
     let partitions = &mut fetch.session.partitions;
     if is_kept {
         partitions.rotate(replies.len(), |number| {
@@ -47,7 +47,7 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, replies: PartitionRea
     FetchResponse { session_id: fetch.close(), responses, node_endpoints, ..Default::default() }
 }
 
-/// Answers every partition of a request with this error.
+/// Builds a response with this error for every requested partition.
 pub(super) fn reject_all(topics: Vec<FetchTopic>, error: ErrorCode) -> FetchResponse {
     let responses = topics.into_iter().map(|topic| FetchableTopicResponse {
         partitions: topic.partitions.iter().map(|asked| rejected(asked.partition, error)).collect(),
@@ -64,7 +64,7 @@ fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
         high_watermark: -1,
         last_stable_offset: -1,
         log_start_offset: -1,
-        // Some clients take a missing record set for a malformed answer.
+        // Some clients take a missing record set for a malformed response.
         records: Some(Records::default()),
         ..Default::default()
     }

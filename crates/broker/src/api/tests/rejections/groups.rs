@@ -104,7 +104,7 @@ pub(super) async fn consumer_groups() {
     }
 }
 
-/// The coordinator checks this right itself, and remembers what a pattern matched.
+/// The coordinator checks this permission itself, and remembers what a pattern matched.
 #[tokio::test]
 async fn patterns_match_only_describable_topics() {
     for (user, assigned) in [(CLIENT, 0), (OTHER_USER, 1)] {

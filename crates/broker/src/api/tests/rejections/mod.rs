@@ -1,8 +1,8 @@
-//! Every right that a request needs, denied one at a time.
+//! Every permission that a request needs, denied one at a time.
 //!
-//! A table has a request and its version, then a row for each refusal: the denied rights, and what
-//! the answer must look like. A row with several rights means that any one of them is enough. The
-//! codes are Kafka's: 29 for topics, 30 for groups, 31 for the cluster, 53 for transactional ids.
+//! A table has a request and its version, then a row for each denial: the denied permissions, and what the response
+//! must look like. A row with several permissions means that any one of them is enough. The codes are Kafka's: 29 for
+//! topics, 30 for groups, 31 for the cluster, 53 for transactional ids.
 
 /// Sets fields of a message. `[{ .. }]` is a list of one item; a string also fills an option or a list.
 macro_rules! fill {
@@ -85,14 +85,14 @@ const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
 type Right = (Operation, Resource<'static>);
 
 thread_local! {
-    /// The rights that this thread's tables have checked.
+    /// The permissions that this thread's tables have checked.
     static CHECKED: RefCell<Vec<(ApiKey, (Operation, ResourceType))>> = const { RefCell::new(Vec::new()) };
     /// The requests of this thread's tables.
     static STEPS: RefCell<Vec<walk::Step>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Runs the tables on this thread, to show that handlers ask for all that their lines state, and
-/// walks their requests.
+/// Runs all tables on this thread, to show that handlers check every permission in their registry entries. Then resends
+/// the tables' requests as a caller without permissions.
 #[test]
 fn every_right_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     cluster::cluster();
@@ -120,8 +120,8 @@ fn every_right_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     walk::walk(&STEPS.take());
 }
 
-/// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
-/// of one fails at once.
+/// A broker that leads `orders` and has all coordinators. It knows no controller, so controller requests fail
+/// immediately.
 fn coordinator() -> SoleBroker {
     let mut sole = SoleBroker::with_authorizer(&[], Authorizer::standard(AuthorizerSettings::default()));
     sole.support(features::SUPPORTED);
@@ -135,20 +135,20 @@ fn coordinator() -> SoleBroker {
     sole
 }
 
-/// Changes the metadata that handlers see. Replicas and coordinators keep theirs.
+/// Changes the metadata that handlers see. Replicas and coordinators keep the old metadata.
 fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage)) {
     let mut image = (*broker.state.metadata.load()).clone();
     change(&mut image);
     broker.state.metadata.publish(Arc::new(image));
 }
 
-/// Replaces all ACLs by ones that allow everything else.
+/// Replaces all ACLs, so that everything is allowed except these permissions of the user.
 fn deny(broker: &TestBroker, user: &'static str, permissions: &[Right]) {
     change_metadata(broker, |image| image.allow_all_but(user, permissions));
 }
 
-/// Checks a row: the request is refused without the rights, but not if the client keeps one of them
-/// or if they are denied to another user. Returns the answers that differ.
+/// Checks a row: the request is denied without the permissions, but not if the client keeps one of them or if they are
+/// denied to another user. Returns the unexpected responses.
 async fn check<R: Request<Response: Debug>>(
     broker: &TestBroker,
     request: &dyn Fn() -> R,
@@ -160,7 +160,7 @@ async fn check<R: Request<Response: Debug>>(
         checked
             .extend(permissions.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
     });
-    // Making a request may advance a session's epoch, so each one that is made is sent.
+    // Building a request may advance a session's epoch, so every request that is built must be sent.
     let first = request();
     STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&first)));
     let mut first = Some(first);
@@ -179,7 +179,7 @@ async fn check<R: Request<Response: Debug>>(
     failures
 }
 
-/// Sends a request that must succeed, again while its coordinator loads.
+/// Sends a request that must succeed, retrying while its coordinator loads.
 async fn prepare<R: Request<Response: Debug>>(
     broker: &TestBroker,
     request: R,

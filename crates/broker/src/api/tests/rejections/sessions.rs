@@ -1,4 +1,4 @@
-//! What outlasts a request: sessions of fetches, open transactions, and the console's connections.
+//! Authorization of state that outlives a request: fetch sessions, open transactions and the console's connections.
 
 use raftsman_protocol::messages::fetch::FetchResponse;
 use raftsman_protocol::{RequestHeader, decode_response, encode_request};
@@ -70,7 +70,7 @@ async fn a_share_session_belongs_to_its_principal_and_ends_reading_with_the_righ
     assert_eq!(broker.ask(&next(1), 2).await.unwrap().responses[0].partitions[0].error_code, 29);
 }
 
-/// The thief may write to the topic and to a transactional id of its own.
+/// The client that uses the stolen producer id may write to the topic and to a transactional id of its own.
 #[tokio::test]
 async fn a_stolen_producer_id_is_useless() {
     let sole = coordinator();

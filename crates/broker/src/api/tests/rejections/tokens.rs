@@ -1,4 +1,4 @@
-//! Delegation tokens. The tables' client is anonymous, and so is refused whatever its rights are.
+//! Delegation tokens. The permission tables cannot cover them, because their anonymous client is always rejected.
 
 use bytes::Bytes;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, MetadataRecord};

@@ -1,5 +1,5 @@
-//! Sends the requests of all tables, in every version that can hold them, as a caller without any
-//! right. Nothing may change, and no answer may show whether a name exists.
+//! Sends the requests of all tables, in every version that can hold them, as a caller without any permission. Nothing
+//! may change, and no response may show whether a name exists.
 
 use std::time::Instant;
 
@@ -17,7 +17,7 @@ use crate::coordinator::RequestContext;
 /// Each name that exists, and one of the same length that does not.
 const NAMES: [(&str, &str); 3] = [(TOPIC, "ordeal"), (GROUP, "leaders"), (TRANSACTION, "pavement")];
 
-/// The APIs that need no right. Their requests name no resource.
+/// The APIs that need no permission. Their requests name no resource.
 const OPEN: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
@@ -26,7 +26,7 @@ const OPEN: &[ApiKey] = &[
     ApiKey::PushTelemetry,
 ];
 
-/// The APIs that only the active controller checks. Its own tests walk them.
+/// The APIs that only the active controller checks. The controller's tests cover them.
 const FORWARDED: &[ApiKey] = &[
     ApiKey::AddRaftVoter,
     ApiKey::AlterClientQuotas,
@@ -101,9 +101,9 @@ async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps:
     failures
 }
 
-/// The controllers' gRPC services are walked in their own crate.
+/// Calls the broker's gRPC services without permissions. The controller crate tests its own services.
 async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
-    // The service judges by the replicas' metadata.
+    // The service authorizes with the replicas' metadata.
     broker.state.replicas.publish(&Default::default(), &broker.state.metadata.load());
     let replication = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
     let mut service = tonic::service::Routes::new(replication).add_service(broker.state.schemas.server());
@@ -118,7 +118,7 @@ async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     failures
 }
 
-/// An answer that has a name which the request did not have also differs from this form of itself.
+/// Replaces existing names with missing names. This also exposes a response that leaks a name the request did not have.
 fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for (existing, missing) in NAMES {
@@ -129,7 +129,7 @@ fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Coordinators keep all that lasts in logs, so the logs' offsets show their changes too.
+/// Coordinators keep all durable state in logs, so the logs' offsets show their changes too.
 async fn state_of(broker: &TestBroker) -> String {
     let state = &broker.state;
     let log = |topic_id| {

@@ -45,7 +45,8 @@ impl<'a> MovedApplications<'a> {
         acl.resource_type == ResourceType::Topic && next.is_some_and(|topic| acl.covers(topic))
     }
 
-    /// Whether a change is not copied. A change of a pattern or of a group's ACL follows unless it `restricts`.
+    /// Whether the link must not copy a change of this ACL, because it affects a moved application. Changes of
+    /// prefixed, wildcard and non-topic ACLs are held back only if the change `restricts` access.
     fn is_frozen(&self, acl: &Acl, restricts: bool) -> bool {
         match acl.resource_type {
             ResourceType::Topic => {
@@ -103,7 +104,7 @@ impl LinkChange<'_> {
                 permission_type,
             };
             match acls::checked(&creation) {
-                // They could lock out this cluster's nodes, or hand the cluster to the source's administrators.
+                // Cluster ACLs could lock out this cluster's nodes, or hand the cluster to the source's administrators.
                 Ok(acl) if acl.resource_type == ResourceType::Cluster => {
                     let message = format!(
                         "ACLs on the cluster are not copied: {} {}.",
@@ -124,8 +125,11 @@ impl LinkChange<'_> {
     }
 
     fn replace_acls(&mut self, mut wanted: BTreeSet<Acl>, rng: &mut impl Rng) {
-        let (image, link_id) = (self.call.context.image, self.link.id);
-        let (present, owner, moved) = (&image.acls, &link_id.0[..OWNER_BYTES], MovedApplications::of(image, link_id));
+        let image = self.call.context.image;
+        let link_id = self.link.id;
+        let present = &image.acls;
+        let owner = &link_id.0[..OWNER_BYTES];
+        let moved = MovedApplications::of(image, link_id);
         let (kept, obsolete): (Vec<_>, Vec<_>) = present
             .iter()
             .filter(|(id, acl)| id.0.starts_with(owner) && !wanted.contains(&***acl))

@@ -17,7 +17,7 @@ pub(super) fn invalid(message: impl Into<String>) -> RequestError {
     rejection(ErrorCode::InvalidRequest, message)
 }
 
-/// A decision about one link that is being made.
+/// A change of one link while it is being decided: the draft records and the response.
 pub(super) struct LinkChange<'a> {
     pub call: &'a Call<'a>,
     pub draft: Draft,
@@ -30,11 +30,12 @@ pub(super) struct LinkChange<'a> {
 
 impl<'a> LinkChange<'a> {
     pub fn new(call: &'a Call<'a>, name: &str, link: Link) -> LinkChange<'a> {
-        let (draft, response) = (Draft::new(call.context.image), AlterLinkResponse::default());
+        let draft = Draft::new(call.context.image);
+        let response = AlterLinkResponse::default();
         LinkChange { call, draft, name: name.into(), link, space: MAX_PARTITIONS_PER_REQUEST, response }
     }
 
-    /// Epochs start at the metadata version, so that a name that is used again does not repeat them.
+    /// The next link or mirror epoch. Epochs are at least the metadata version, so a reused name never repeats one.
     pub fn epoch_after(&self, epoch: i64) -> i64 {
         (epoch + 1).max(self.draft.next_version() as i64)
     }
@@ -66,7 +67,8 @@ impl<'a> LinkChange<'a> {
         Call { caller: &owner, ..*self.call }.permits(operation, resource)
     }
 
-    /// Ends the switch of a whole link. A promotion also waits for a last search for new source topics.
+    /// Completes the promotion or failover of a whole link once all its topics are writable. A
+    /// promotion also waits for a final scan for new source topics (`has_all_topics`).
     pub fn close_if_done(&mut self, has_all_topics: bool) {
         let closed = match self.link.state {
             LinkState::Promoting if has_all_topics => LinkState::Promoted,

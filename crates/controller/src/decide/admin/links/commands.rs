@@ -1,4 +1,4 @@
-//! What users ask for. A command that is rejected for one topic changes nothing.
+//! The link commands that users send. A command that is rejected for one topic changes nothing.
 
 use std::sync::Arc;
 
@@ -27,7 +27,9 @@ pub(super) fn configure(
     existing: Option<&Arc<Link>>,
     rng: &mut impl Rng,
 ) -> Result<Link, RequestError> {
-    let (image, name, source) = (call.context.image, &request.name, &*request.sync.source_cluster_id);
+    let image = call.context.image;
+    let name = &request.name;
+    let source = &*request.sync.source_cluster_id;
     if request.copies_quotas && !call.is_authorized(Operation::AlterConfigs, Resource::Cluster) {
         let message = "Copying quotas requires the AlterConfigs permission on the cluster.";
         return Err(rejection(ErrorCode::ClusterAuthorizationFailed, message));
@@ -90,7 +92,7 @@ fn settings(request: &AlterLinkRequest) -> LinkSettings {
     }
 }
 
-/// The message omits the name, which the caller may not be allowed to see.
+/// Checks a permission on a topic. The error omits the topic name, which the caller may not be allowed to see.
 pub(super) fn authorize(call: &Call<'_>, operation: Operation, topic: &str) -> Result<(), RequestError> {
     if call.is_authorized(operation, Resource::Topic(topic)) {
         return Ok(());
@@ -115,7 +117,8 @@ impl LinkChange<'_> {
         if action == LinkAction::Recopy && request.topics.is_empty() {
             return Err(invalid("Name the topics to copy again with --topic."));
         }
-        let (mut reported, mut promotion) = (request.topics.clone(), 0);
+        let mut reported = request.topics.clone();
+        let mut promotion = 0;
         match action {
             LinkAction::Promote => promotion = self.join_promotions(&chosen),
             LinkAction::Failover => {}
@@ -140,9 +143,12 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    /// Lets the link copy a topic again that was deleted after it became writable. Returns whether it is one.
+    /// Lets the link copy a topic again that was deleted after it became writable. Returns whether
+    /// `topic` is such a topic.
     fn forget_deleted(&mut self, topic: &str) -> Result<bool, RequestError> {
-        let (image, link_id, topic) = (self.call.context.image, self.link.id, Arc::<str>::from(topic));
+        let image = self.call.context.image;
+        let link_id = self.link.id;
+        let topic = Arc::<str>::from(topic);
         if !image.deleted_mirrors.contains_key(&(link_id, topic.clone())) {
             return Ok(false);
         }
@@ -181,7 +187,8 @@ impl LinkChange<'_> {
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
             (LinkAction::Resume, _) if !before.state.is_writable() => {
-                // `describe` shows a failure before it is stored, so a named topic does not need a stored one.
+                // `describe` shows a failure before it is stored, so `--force` on a named topic needs
+                // no stored failure.
                 let is_gap =
                     |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
                 mirror.accepts_gaps = request.force
@@ -213,7 +220,8 @@ impl LinkChange<'_> {
         mirrors.retain(|(_, mirror)| !mirror.state.is_writable());
         mirrors.iter().try_for_each(|(topic, _)| authorize(self.call, Operation::Alter, &topic.name))?;
         if !mirrors.is_empty() {
-            let (name, topics) = (&self.name, listed(mirrors.iter().map(|(topic, _)| &topic.name), 5));
+            let name = &self.name;
+            let topics = listed(mirrors.iter().map(|(topic, _)| &topic.name), 5);
             return Err(invalid(format!(
                 "The link {name} still has read-only topics: {topics}. Run `raftsman link promote {name}` or \
                  `raftsman link failover {name}` first. Neither command changes the source cluster."

@@ -1,12 +1,12 @@
-//! Stores which source topics have grown since the link stopped copying them. The problem then outlasts the
-//! source topic, the source cluster and the link coordinator.
+//! Stores which source topics have grown since the link stopped copying them. The growth is then still
+//! reported after the loss of the source topic, the source cluster or the link coordinator.
 
 use raftsman_metadata::features;
 use raftsman_protocol::messages::alter_link::GrownTopic;
 
 use super::change::LinkChange;
 
-/// Bounds the link's record. Further topics are reported for as long as the source has them.
+/// Bounds the size of the link's record. Further topics are reported only while they exist in the source.
 const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {

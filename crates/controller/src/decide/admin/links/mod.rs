@@ -40,7 +40,9 @@ fn decide(
     request: &AlterLinkRequest,
     rng: &mut impl Rng,
 ) -> Result<Decision<AlterLinkResponse>, RequestError> {
-    let (image, name, sync) = (call.context.image, &request.name, &request.sync);
+    let image = call.context.image;
+    let name = &request.name;
+    let sync = &request.sync;
     let action = LinkAction::from_name(&request.action);
     let operation = if action == Some(LinkAction::Sync) { Operation::ClusterAction } else { Operation::Alter };
     if !call.is_authorized(operation, Resource::Cluster) {

@@ -12,12 +12,12 @@ use super::change::LinkChange;
 
 impl LinkChange<'_> {
     pub fn update(&mut self, update: &MirrorUpdate, sources: &[SourceTopic], rng: &mut impl Rng) {
-        let (image, topic_id) = (self.draft.image(), TopicId(update.topic_id));
+        let image = self.draft.image();
+        let topic_id = TopicId(update.topic_id);
         let current =
             image.read_only_mirror(topic_id).filter(|it| (it.link_id, it.epoch) == (self.link.id, update.mirror_epoch));
-        let (Some(topic), Some(mut mirror)) = (image.topic(topic_id).cloned(), current.map(|it| (**it).clone())) else {
-            return;
-        };
+        let Some(topic) = image.topic(topic_id).cloned() else { return };
+        let Some(mut mirror) = current.map(|it| (**it).clone()) else { return };
         mirror.complete_at = mirror.complete_at.max(WallTime(update.complete_at_ms));
         for failed in &update.failures {
             match CopyFailure::from_code(failed.failure) {
@@ -41,7 +41,8 @@ impl LinkChange<'_> {
     }
 
     fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
-        // A failover can interrupt an adoption or a rewind. Later records are then not the source's.
+        // If a failover interrupts an adoption or a rewind, records beyond the stored ends did not come
+        // from the source, so the new ends are capped.
         let limit = |index: usize| match mirror.ends.get(index) {
             _ if mirror.ends.is_empty() => Offset::MAX,
             end => end.map_or(0, |end| end.offset),
@@ -60,14 +61,21 @@ impl LinkChange<'_> {
                 _ => {}
             }
         }
-        (mirror.state, mirror.epoch) = (next, self.epoch_after(mirror.epoch));
+        mirror.state = next;
+        mirror.epoch = self.epoch_after(mirror.epoch);
         match next {
             LinkState::Promoted | LinkState::Aborting => mirror.ends = reached,
-            LinkState::Following => (mirror.state, mirror.ends) = (self.first_state(), Vec::new()),
+            LinkState::Following => {
+                mirror.state = self.first_state();
+                mirror.ends = Vec::new();
+            }
             _ => {}
         }
         self.store_mirror(topic.id, mirror);
-        for partition in topic.partitions.keys().copied().filter(|_| next.is_writable()) {
+        if !next.is_writable() {
+            return;
+        }
+        for partition in topic.partitions.keys().copied() {
             let change =
                 PartitionChange { topic_id: topic.id, partition, bump_leader_epoch: true, ..Default::default() };
             self.draft.push(MetadataRecord::ChangePartition(change));

@@ -40,15 +40,13 @@ impl<'a> LinkChange<'a> {
             return BTreeSet::new();
         }
         let updates = BTreeMap::from_iter(updates.iter().map(|update| (TopicId(update.topic_id), *update)));
-        let mut unproven = image.mirrors_of(self.link.id);
-        unproven.retain(|(topic, mirror)| {
-            let is_proven =
-                |it: &&MirrorUpdate| it.mirror_epoch == mirror.epoch && are_of_current_leaders(&it.ends, topic);
-            !(mirror.state == LinkState::Sealing
-                && mirror.failures.is_empty()
-                && updates.get(&topic.id).is_some_and(is_proven))
-        });
-        unproven.iter().filter_map(|(_, mirror)| self.link.promotion_of(mirror)).collect()
+        let mut incomplete = BTreeSet::new();
+        for (topic, mirror) in image.mirrors_of(self.link.id) {
+            if !updates.get(&topic.id).is_some_and(|update| can_complete_promotion(topic, mirror, update)) {
+                incomplete.extend(self.link.promotion_of(mirror));
+            }
+        }
+        incomplete
     }
 
     /// The topics that share a promotion with one of the chosen topics, and are not chosen themselves.
@@ -76,11 +74,12 @@ impl<'a> LinkChange<'a> {
         promotion
     }
 
-    /// Cancels the promotions of the chosen topics for their other topics, and returns these topics' names.
+    /// Cancels the promotion of the topics that share one with the chosen topics, and returns their names.
     pub fn cancel_promotions(&mut self, chosen: &Chosen<'_>) -> Vec<Str> {
         let mut names = Vec::new();
         for (topic, mirror) in self.companions(chosen).into_iter().filter(|(_, it)| it.state.is_promoting()) {
-            let (state, epoch) = (LinkState::Following, self.epoch_after(mirror.epoch));
+            let state = LinkState::Following;
+            let epoch = self.epoch_after(mirror.epoch);
             self.store_mirror(topic.id, Mirror { state, epoch, promotion: 0, ..(**mirror).clone() });
             self.draft.split_if_oversized();
             names.push(Str::copy_from(&topic.name));
@@ -92,4 +91,11 @@ impl<'a> LinkChange<'a> {
         }
         names
     }
+}
+
+fn can_complete_promotion(topic: &TopicImage, mirror: &Mirror, update: &MirrorUpdate) -> bool {
+    mirror.state == LinkState::Sealing
+        && mirror.failures.is_empty()
+        && update.mirror_epoch == mirror.epoch
+        && are_of_current_leaders(&update.ends, topic)
 }

@@ -1,7 +1,7 @@
 //! `rewind`: makes writable topics follow the source again, from where the two clusters diverged.
 //!
-//! Every promotion and failover records its log ends in the cluster that became writable. Both
-//! clusters have the same records up to the ends of the latest one.
+//! Every promotion and failover records its log ends in the cluster that became writable. Both clusters
+//! have the same records up to the ends of the latest promotion or failover.
 
 use raftsman_metadata::{
     ConfigResource, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, RemoteLogUse, TopicImage,
@@ -16,7 +16,7 @@ use super::change::{LinkChange, invalid};
 use super::commands::authorize;
 use crate::decide::context::RequestError;
 
-/// The last time that one cluster stopped copying a topic from the other.
+/// The divergence point: where one cluster last stopped copying a topic from the other.
 struct Fork {
     ends: Vec<Offset>,
     /// See [`Mirror::complete_at`].
@@ -28,7 +28,9 @@ struct Fork {
 impl LinkChange<'_> {
     pub fn rewind(&mut self, request: &AlterLinkRequest, rng: &mut impl Rng) -> Result<(), RequestError> {
         features::check_link_option(self.draft.image(), "rewind").map_err(invalid)?;
-        let (name, found, expected) = (&self.name, &request.sync.source_cluster_id, &self.link.source_cluster_id);
+        let name = &self.name;
+        let found = &request.sync.source_cluster_id;
+        let expected = &self.link.source_cluster_id;
         if **found != **expected {
             return Err(invalid(format!(
                 "The link {name} follows cluster {expected}, but has reached cluster {found}."
@@ -37,12 +39,13 @@ impl LinkChange<'_> {
         if self.link.state == LinkState::FailingOver {
             return Err(invalid(format!("The link {name} is failing over. Wait until the failover has finished.")));
         }
-        let (is_forced, mut is_changed) = (request.force || !request.topics.is_empty(), false);
+        let is_forced = request.force || !request.topics.is_empty();
+        let mut is_changed = false;
         for source in &request.sync.topics {
             is_changed |= self.rewind_topic(source, is_forced, rng)?;
             self.draft.may_split();
         }
-        // A drill also ends if it has left nothing to rewind, but not while the source follows this cluster.
+        // End a failover drill even if no topic needed a rewind, unless the source mirrors this cluster.
         let image = self.draft.image();
         let is_followed = |it: &SourceTopic| image.topic_ids.get(&*it.name) == Some(&TopicId(it.follows));
         let ends_drill = self.link.state == LinkState::FailedOver
@@ -57,7 +60,7 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    /// Returns whether the topic starts to follow.
+    /// Rewinds one topic. Returns whether the topic starts to follow the source.
     fn rewind_topic(
         &mut self,
         source: &SourceTopic,
@@ -117,7 +120,8 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        // A copy that has already returned to the source's switch is newer, even if it has stopped below it.
+        // If this copy was already rewound to the source's promotion or failover, the local fork is the
+        // newer one, even if its ends are lower.
         let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
         let is_superseded =
             here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);
@@ -146,7 +150,9 @@ impl LinkChange<'_> {
             // Compaction in the source may have removed tombstones that this cluster has not seen.
             let is_outdated =
                 tombstone_retention_ms(source).is_some_and(|ms| mirror.complete_at.0 - fork.complete_at.0 > ms);
-            mirror.complete_at = if is_outdated { mirror.complete_at } else { fork.complete_at };
+            if !is_outdated {
+                mirror.complete_at = fork.complete_at;
+            }
             let starts_over = is_outdated || self.compacts_more(topic, source);
             mirror.offsets = (0..source.logs.len()).map(|it| offsets(it, before, source, fork, starts_over)).collect();
         }
@@ -190,7 +196,8 @@ fn offsets(
     fork: &Fork,
     starts_over: bool,
 ) -> MirrorOffsets {
-    let (log, before) = (&source.logs[index], before.map(|it| (it.state, it.offsets_of(index as i32))));
+    let log = &source.logs[index];
+    let before = before.map(|it| (it.state, it.offsets_of(index as i32)));
     // A source that has lost records may have diverged anywhere.
     let common_end = fork.ends.get(index).copied().filter(|end| *end <= log.end).unwrap_or(0);
     let start = before.map_or(0, |(_, it)| it.start.min(common_end));
@@ -204,7 +211,7 @@ fn offsets(
     }
 }
 
-/// `None` unless the topic is compacted.
+/// The source topic's `delete.retention.ms`, or `None` if the topic is not compacted.
 fn tombstone_retention_ms(source: &SourceTopic) -> Option<i64> {
     let setting = |key: &str| source.configs.iter().find(|it| it.key == key).map(|it| &*it.value);
     setting(topic::CLEANUP_POLICY.name()).filter(|policy| policy.contains("compact"))?;

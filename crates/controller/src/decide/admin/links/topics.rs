@@ -21,7 +21,8 @@ use crate::decide::partitions::deleted;
 use crate::decide::partitions::reassignment::remaining;
 
 impl LinkChange<'_> {
-    /// Only a user's `create` adopts topics, because adoption makes a writable topic read-only.
+    /// Creates, adopts or updates the mirror of a source topic. Only a user's `create` adopts topics,
+    /// because adoption makes a writable topic read-only.
     pub fn follow(&mut self, source: &SourceTopic, may_adopt: bool, rng: &mut impl Rng) {
         let existing = self.draft.image().topic_by_name(&source.name).cloned();
         let mirror = existing.as_ref().and_then(|topic| self.draft.image().mirrors.get(&topic.id)).cloned();
@@ -67,8 +68,8 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    /// This link's copy of the topic, if it was deleted after it became writable. A new source topic of that name
-    /// does not count, unless copying it would hide that records of the old one are missing.
+    /// This link's copy of the topic, if it was deleted after it became writable. `None` if the source topic was
+    /// recreated since, unless copying it would hide that records of the old topic are missing.
     pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
         let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
         let has_grown = self.link.grown_topics.contains_key(&*source.name);
@@ -95,7 +96,8 @@ impl LinkChange<'_> {
 
     fn adopt(&mut self, topic: &TopicImage, source: &SourceTopic) {
         let end = |offset: &i64| MirrorEnd { offset: *offset, source_offset: -1, aborted_producers: Vec::new() };
-        let (ends, complete_at) = (source.promoted_ends.iter().map(end).collect(), WallTime(source.promoted_ms));
+        let ends = source.promoted_ends.iter().map(end).collect();
+        let complete_at = WallTime(source.promoted_ms);
         let start = |start: &i64| MirrorOffsets { source_start: *start, ..Default::default() };
         let mut offsets = source.promoted_starts.iter().map(start).collect::<Vec<_>>();
         if !offsets.is_empty()
@@ -103,12 +105,13 @@ impl LinkChange<'_> {
         {
             return self.note(NoteKind::Topic, &source.name, message);
         }
-        // The leaders check that they still have the older records.
+        // With `needed_from`, the partition leaders check that they still have the older records.
         if features::has_link_accounts(self.draft.image()) {
             offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
             let compacts_more = self.compacts_more(topic, source);
             for ((offsets, log), end) in offsets.iter_mut().zip(&source.logs).zip(&source.promoted_ends) {
-                (offsets.needed_from, offsets.common_end) = (if compacts_more { -1 } else { log.first_wanted }, *end);
+                offsets.needed_from = if compacts_more { -1 } else { log.first_wanted };
+                offsets.common_end = *end;
             }
         }
         self.store_mirror(
@@ -125,8 +128,9 @@ impl LinkChange<'_> {
         replaced: Option<&TopicImage>,
         rng: &mut impl Rng,
     ) -> Result<(), RequestError> {
-        let (context, settings, mut mirror) =
-            (self.call.context, self.settings(source)?, self.new_mirror(source, replaced));
+        let context = self.call.context;
+        let settings = self.settings(source)?;
+        let mut mirror = self.new_mirror(source, replaced);
         if source.logs.iter().any(|log| log.first_wanted > log.start) {
             let start = |log: &SourceLog| MirrorOffsets { start: log.first_wanted, ..Default::default() };
             mirror.offsets = source.logs.iter().map(start).collect();
@@ -170,7 +174,8 @@ impl LinkChange<'_> {
                 create(&mut self.draft, topic.id, &topic.name, partition, replicas);
             }
         }
-        let (settings, resource) = (self.settings(source)?, ConfigResource::topic(topic.name.clone()));
+        let settings = self.settings(source)?;
+        let resource = ConfigResource::topic(topic.name.clone());
         self.draft.as_one_entry(|draft| configs::carry_out(self.call.context, draft, &resource, &settings));
         Ok(())
     }

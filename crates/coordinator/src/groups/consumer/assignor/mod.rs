@@ -23,19 +23,19 @@ type PartitionId = (Uuid, i32);
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
     pub instance_id: Option<&'a Str>,
-    /// Its `client.rack`, or empty.
+    /// The member's `client.rack`, or empty.
     pub rack: &'a str,
-    /// Existing topics that it subscribes to. Members with the same subscription may share the set.
+    /// Existing topics that the member subscribes to. Members with the same subscription may share the set.
     pub topics: Rc<BTreeSet<Uuid>>,
-    /// Its part of the last target assignment.
+    /// The member's part of the last target assignment.
     pub target: Option<&'a Partitions>,
     /// How long it takes until the member learns of its new target.
     pub reached_in: Duration,
 }
 
 impl Assignor {
-    /// Gives every partition of the topics (`counts`) to a member that subscribes to it. The result has the order of the
-    /// members.
+    /// Gives every partition of the topics (`counts`) to a member that subscribes to it. The result has the order of
+    /// the members.
     pub(super) fn assign(
         self,
         members: &[Candidate<'_>],

@@ -11,7 +11,7 @@ use super::{Candidate, PartitionId};
 /// The racks with a replica of each partition. Empty if no member names its rack.
 pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
-/// A partition that a member could trade. Partitions that move anyway sort first.
+/// A partition that a member could trade. Partitions that change owner anyway sort first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
@@ -70,8 +70,8 @@ impl<'a> Trade<'a> {
         self.given[to].insert(offer.place);
     }
 
-    /// Gives remote partitions to members in a replica's rack that have fewer. Returns whether any
-    /// moved.
+    /// Moves each partition without a replica in its owner's rack to a less loaded member in a replica's rack. Returns
+    /// whether any partition moved.
     fn hand_over(&mut self) -> bool {
         // The number of partitions and the position of each peer, by rack.
         let mut loads: BTreeMap<&str, BTreeSet<(usize, usize)>> = BTreeMap::new();
@@ -94,8 +94,8 @@ impl<'a> Trade<'a> {
         has_changed
     }
 
-    /// Swaps remote partitions for others that are no worse off afterwards. Returns whether any
-    /// moved.
+    /// Swaps partitions between members if one partition becomes rack-local and the other loses no locality. Returns
+    /// whether any partition moved.
     fn swap(&mut self) -> bool {
         let mut open = Offers::new();
         for (offer, racks) in self.offers() {

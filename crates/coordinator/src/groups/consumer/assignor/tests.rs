@@ -41,10 +41,10 @@ fn assign(assignor: Assignor, members: &[Subscriber<'_>], counts: &[(Uuid, i32)]
 fn uniform_balances_and_moves_as_little_as_it_can() {
     let uniform = |members: &[Subscriber<'_>], counts| assign(Assignor::Uniform, members, counts);
     assert_eq!(uniform(&[("a", &[A], &[])], &[(A, 3)]), ["A0 A1 A2"]);
-    // A second member gets only what the first has too much of.
+    // A second member gets only the first member's surplus.
     let first = [(A, 0), (A, 1), (A, 2)];
     assert_eq!(uniform(&[("a", &[A], &first), ("b", &[A], &[])], &[(A, 3)]), ["A0 A1", "A2"]);
-    // The member that has more keeps it.
+    // The member with the extra partition keeps it.
     assert_eq!(uniform(&[("a", &[A], &[(A, 0)]), ("b", &[A], &[(A, 1), (A, 2)])], &[(A, 3)]), ["A0", "A1 A2"]);
     // A topic grew, another is gone.
     assert_eq!(uniform(&[("a", &[A, B], &[(A, 0), (B, 0)]), ("b", &[A, B], &[(A, 1)])], &[(A, 4)]), ["A0 A2", "A1 A3"]);
@@ -90,7 +90,7 @@ fn uniform_prefers_members_that_will_hear_of_it_first() {
     };
     // The partitions 6 and 7 are left behind.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (0, &[4, 5])], 8), ["A0 A1", "A2 A3 A7", "A4 A5 A6"]);
-    // The last has just joined, and gets one from the first that can be told to give it up.
+    // The last member has just joined, and gets a partition from the member whose next heartbeat comes first.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (3, &[4, 5]), (0, &[])], 6), ["A0 A1", "A2", "A4 A5", "A3"]);
 }
 

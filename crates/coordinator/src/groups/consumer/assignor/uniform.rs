@@ -63,7 +63,8 @@ impl<'a> Distribution<'a> {
         let reached_in = |position: usize| self.members[position].reached_in;
         let mut order: Vec<usize> = (0..self.members.len()).collect();
         order.sort_by_key(|position| {
-            let (has, reached_in) = (self.given[*position].len(), reached_in(*position));
+            let has = self.given[*position].len();
+            let reached_in = reached_in(*position);
             let (keeps, gets) = if has > least { (reached_in, Duration::ZERO) } else { (Duration::ZERO, reached_in) };
             (has <= least, Reverse(keeps), gets, Reverse(has))
         });

@@ -25,51 +25,52 @@ pub(crate) const LEAVES_FOR_NOW: i32 = -2;
 /// Partitions by topic id, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
-/// What is stored of a consumer group. Each field is one record, or a map of them by their keys, so that the state does not
+/// The stored state of a consumer group. Each field holds one record or a map of records by key, so the state does not
 /// depend on the order in which compaction leaves records.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ConsumerGroup {
     membership: Membership<ConsumerGroupMetadataValue, Member>,
     /// The topics that match each regular expression.
     pub(crate) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
-    /// Whether there is a record that only Kafka 4.0 needs. It is deleted with the next change.
+    /// Whether the group has a partition metadata record, which only Kafka 4.0 needs. The next epoch deletes the
+    /// record.
     pub(crate) has_partition_metadata: bool,
 }
 
-/// What is stored of a member.
+/// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
     /// The member's subscription and client. The member exists only if this is set.
     pub(crate) subscription: Option<Arc<ConsumerGroupMemberMetadataValue>>,
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Partitions>>,
-    /// Its current assignment.
+    /// The member's current assignment.
     pub(crate) current: Option<Arc<Current>>,
 }
 
-/// The partitions that a member has, and how far it has followed the target assignment.
+/// A member's current assignment and reconciliation state.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Current {
     pub epoch: i32,
-    /// The epoch before, which the member has until it gets the answer with the new one.
+    /// The previous epoch, which the member uses until it receives the response with the new epoch.
     pub previous_epoch: i32,
     pub state: MemberState,
     pub assigned: Held,
-    /// Partitions that the member has to give up before it gets others.
+    /// Partitions that the member must revoke before it gets others.
     pub revoking: Held,
 }
 
 /// Kafka's states of a member.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// It has what the target assignment of its epoch says.
+    /// The member owns the target assignment of its epoch.
     #[default]
     Stable,
-    /// It has to give up partitions.
+    /// The member must revoke partitions.
     Unrevoked,
-    /// It waits for partitions that others have to give up.
+    /// The member waits for partitions that other members must revoke.
     Unreleased,
-    /// A state of later versions.
+    /// A state written by a later version.
     Unknown,
 }
 
@@ -92,7 +93,7 @@ impl Deref for ConsumerGroup {
 }
 
 impl ConsumerGroup {
-    /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
+    /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub(crate) fn replay(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => self.membership.epoch = value.clone(),
@@ -126,9 +127,10 @@ impl ConsumerGroup {
         }
     }
 
-    /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
+    /// Whether every member is reconciled to the group epoch, except static members that have left temporarily.
     pub(crate) fn is_settled(&self) -> bool {
-        let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
+        let epoch = self.assignment_epoch();
+        let settled = &self.totals().settled;
         self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
@@ -158,13 +160,13 @@ impl ConsumerGroup {
         names.chain(matching.into_iter().flat_map(|resolved| &resolved.topics))
     }
 
-    /// The topics that anyone subscribes to.
+    /// The topics that any member subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<Str> {
         let resolved = self.totals().patterns.keys().filter_map(|pattern| self.patterns.get(pattern));
         self.totals().names.keys().chain(resolved.flat_map(|resolved| &resolved.topics)).cloned().collect()
     }
 
-    /// Whether anyone subscribes to one of these topics, or would if it existed.
+    /// Whether any member's topic names or regular expression match one of these topic names.
     pub(crate) fn reads_any(&self, names: &[Arc<str>]) -> bool {
         let mut patterns = self.totals().patterns.keys().filter_map(|pattern| ClientPattern::of_topics(pattern).ok());
         names.iter().any(|name| self.totals().names.count::<str>(name) > 0)
@@ -181,7 +183,7 @@ impl Member {
         self.subscription.as_ref()?.instance_id.as_ref()
     }
 
-    /// Its `client.rack`, or empty.
+    /// The member's `client.rack`, or empty.
     pub(crate) fn rack(&self) -> &str {
         self.subscription.as_ref().and_then(|subscription| subscription.rack_id.as_deref()).unwrap_or_default()
     }
@@ -190,12 +192,12 @@ impl Member {
         self.subscription.as_ref()?.subscribed_topic_regex.as_ref()
     }
 
-    /// Whether it speaks the classic protocol, in a group that has members of both.
+    /// Whether the member uses the classic protocol within a consumer group.
     pub fn is_classic(&self) -> bool {
         self.subscription.as_ref().is_some_and(|subscription| subscription.classic_member_metadata.is_some())
     }
 
-    /// The partitions that nobody else may get yet, with their topics.
+    /// The partitions that the member owns or is still revoking.
     pub fn held(&self) -> impl Iterator<Item = (Uuid, i32)> {
         self.current.iter().flat_map(|current| current.held())
     }
@@ -208,14 +210,13 @@ impl Member {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Stable && current.epoch == epoch)
     }
 
-    /// Whether it has to give up partitions first.
     pub(crate) fn is_revoking(&self) -> bool {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Unrevoked)
     }
 }
 
 impl Current {
-    /// All partitions that nobody else may get yet.
+    /// The partitions that are assigned or pending revocation.
     pub fn held(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.assigned.iter().chain(&self.revoking);
         topics.flat_map(|(topic, partitions)| partitions.keys().map(move |index| (*topic, *index)))

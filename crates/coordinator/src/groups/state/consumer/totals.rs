@@ -16,9 +16,9 @@ pub struct Totals {
     pub with_rack: usize,
     /// Members whose target has partitions.
     pub owners: usize,
-    /// The partitions that members have, or are giving up.
+    /// The partitions that members have, or are revoking.
     pub held: Tally<(Uuid, i32)>,
-    /// The epochs of members that are stable or have left for now.
+    /// The epochs of members that are stable or have left temporarily.
     pub settled: Tally<i32>,
     /// The members of the classic protocol: their number, epochs and protocols.
     pub classic: usize,

@@ -15,7 +15,7 @@ use super::members::{EpochRecord, Membership, StoredMember};
 use super::tally::{Delta, Tally};
 use crate::groups::consumer_protocol::Partitions;
 
-/// What is stored of a share group. Each field is one record, or a map of them by their keys.
+/// The stored state of a share group. Each field is one record, or a map of them by their keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareGroup {
     membership: Membership<ShareGroupMetadataValue, ShareMember>,
@@ -23,22 +23,22 @@ pub struct ShareGroup {
     pub(crate) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
 }
 
-/// What is stored of a member.
+/// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareMember {
     /// The member's subscription and client. The member exists only if this is set.
     pub(crate) subscription: Option<Arc<ShareGroupMemberMetadataValue>>,
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Partitions>>,
-    /// The assignment that it was last sent.
+    /// The assignment that the member was last sent.
     pub(crate) current: Option<Arc<Assigned>>,
 }
 
-/// The partitions that a member knows of.
+/// The assignment that was last sent to a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Assigned {
     pub epoch: i32,
-    /// The epoch before, which the member has until it gets the answer with the new one.
+    /// The previous epoch, which the member uses until it receives the response with the new epoch.
     pub previous_epoch: i32,
     pub partitions: Partitions,
 }
@@ -62,7 +62,7 @@ impl Deref for ShareGroup {
 }
 
 impl ShareGroup {
-    /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
+    /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub(crate) fn replay(&mut self, change: &ShareChange) {
         match change {
             ShareChange::Epoch(value) => self.membership.epoch = value.clone(),
@@ -84,7 +84,7 @@ impl ShareGroup {
         if self.is_empty() { "Empty" } else { "Stable" }
     }
 
-    /// The topics that anyone subscribes to.
+    /// The topics that any member subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<Str> {
         self.membership.totals().keys().cloned().collect()
     }
@@ -100,7 +100,7 @@ impl ShareGroup {
         topics.map(|topic| (topic.topic_id, &topic.topic_name, topic.partitions.as_slice()))
     }
 
-    /// Tombstones for everything.
+    /// Tombstones for all records of the share group.
     pub(crate) fn tombstones(&self) -> Vec<ShareChange> {
         let mut changes: Vec<ShareChange> = self.membership.stored().flat_map(ShareChange::removal_of).collect();
         changes.extend([ShareChange::Topics(None), ShareChange::AssignmentEpoch(None), ShareChange::Epoch(None)]);

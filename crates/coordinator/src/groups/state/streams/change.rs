@@ -27,7 +27,7 @@ const VALUE: i16 = 0;
 /// A record of a streams group, without the group's name. `None` is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
-    /// The group's epoch, and what it was started for.
+    /// The group epoch, with the metadata hash, topology epoch and settings that it is based on.
     Epoch(Option<StreamsGroupMetadataValue>),
     /// The application's topology.
     Topology(Option<Arc<StreamsGroupTopologyValue>>),
@@ -180,7 +180,7 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
     })
 }
 
-/// Kafka counts the states of members of streams groups from 1, and those of consumer groups from 0.
+/// The stored code of a member state. Kafka numbers the states from 1 in streams groups, but from 0 in consumer groups.
 fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     let first = i8::from(is_kafkas);
     match state {
@@ -191,8 +191,8 @@ fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     }
 }
 
-/// Reads Kafka's numbers, and those of earlier releases of Raftsman, which are lower by one. The
-/// tasks that the member has to give up tell them apart.
+/// Decodes a member state in Kafka's numbering or in that of earlier Raftsman releases, which is lower by one. Whether
+/// tasks are pending revocation resolves the ambiguity.
 fn member_state(number: i8, revoking: &Held) -> MemberState {
     match number {
         0..=3 if !revoking.is_empty() => MemberState::Unrevoked,
@@ -216,7 +216,8 @@ fn held(role: Role, list: &[AssignedTaskIds], member_epoch: i32) -> Vec<(Task, i
 }
 
 fn current_value(current: &Current) -> StreamsGroupCurrentMemberAssignmentValue {
-    let (assigned, revoking) = (&current.assigned, &current.revoking);
+    let assigned = &current.assigned;
+    let revoking = &current.revoking;
     StreamsGroupCurrentMemberAssignmentValue {
         member_epoch: current.epoch,
         previous_member_epoch: current.previous_epoch,

@@ -20,11 +20,11 @@ pub(crate) const OUTDATED: i32 = i32::MAX;
 /// What a member does with a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
-    /// It processes the task's input.
+    /// The member processes the task's input.
     Active,
-    /// It keeps a copy of the task's state, to take over quickly.
+    /// The member keeps a copy of the task's state, to take over quickly.
     Standby,
-    /// It builds up the task's state, to take over soon.
+    /// The member restores the task's state, to take over soon.
     Warmup,
 }
 
@@ -48,35 +48,36 @@ pub type Tasks = BTreeSet<Task>;
 /// Tasks, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Task, i32>;
 
-/// What is stored of a streams group. As in consumer groups, each field is one record, or a map of them by their keys.
+/// The stored state of a streams group. As in consumer groups, each field is one record, or a map of them by their
+/// keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsGroup {
     pub(crate) topology: Option<Arc<StreamsGroupTopologyValue>>,
     membership: Membership<StreamsGroupMetadataValue, Member>,
 }
 
-/// What is stored of a member.
+/// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
     /// The member's client and process. The member exists only if this is set.
     pub(crate) metadata: Option<Arc<StreamsGroupMemberMetadataValue>>,
-    /// Its part of the target assignment.
+    /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Tasks>>,
-    /// Its current assignment.
+    /// The member's current assignment.
     pub(crate) current: Option<Arc<Current>>,
-    /// [`Current::is_stable`], kept so that a heartbeat does not cost as much as the member's tasks.
+    /// Caches [`Current::is_stable`], so that a heartbeat need not scan the member's tasks.
     is_stable: bool,
 }
 
-/// The tasks that a member has, and how far it has followed the target assignment.
+/// A member's current tasks and reconciliation state.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Current {
     pub epoch: i32,
-    /// The epoch before, which the member has until it gets the answer with the new one.
+    /// The previous epoch, which the member uses until it receives the response with the new epoch.
     pub previous_epoch: i32,
     pub state: MemberState,
     pub assigned: Held,
-    /// Tasks that the member has to give up before it gets others.
+    /// Tasks that the member must revoke before it gets others.
     pub revoking: Held,
     /// Whether the record has Kafka's number for the state. Earlier releases of Raftsman write and
     /// expect one less.
@@ -102,7 +103,7 @@ impl Deref for StreamsGroup {
 }
 
 impl StreamsGroup {
-    /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
+    /// Applies a record. Cannot fail: a tombstone for an unknown key changes nothing.
     pub(crate) fn replay(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => self.membership.epoch = value.clone(),
@@ -120,7 +121,7 @@ impl StreamsGroup {
         }
     }
 
-    /// Whether all topics are there that the topology needs, so that there can be tasks.
+    /// Whether all topics that the topology needs exist, so that tasks can be assigned.
     pub(crate) fn is_ready(&self) -> bool {
         let validated = self.epoch.as_ref().map(|value| value.validated_topology_epoch);
         self.topology.as_ref().is_some_and(|topology| Some(topology.epoch) == validated)
@@ -141,9 +142,10 @@ impl StreamsGroup {
         }
     }
 
-    /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
+    /// Whether every member is reconciled to the group epoch, except static members that have left temporarily.
     pub(crate) fn is_settled(&self) -> bool {
-        let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
+        let epoch = self.assignment_epoch();
+        let settled = &self.totals().settled;
         self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
@@ -151,12 +153,12 @@ impl StreamsGroup {
         self.topology.as_ref().map(|topology| topology.subtopologies.as_slice()).unwrap_or_default()
     }
 
-    /// The topics that the application reads, those between its subtopologies included.
+    /// The application's source and repartition topics.
     pub fn input_topics(&self) -> BTreeSet<Str> {
         self.subtopologies().iter().flat_map(inputs).cloned().collect()
     }
 
-    /// All topics that the application cannot do without.
+    /// The application's source, repartition and changelog topics.
     pub(crate) fn needed_topics(&self) -> BTreeSet<Str> {
         let changelogs = self.subtopologies().iter().flat_map(|subtopology| &subtopology.state_changelog_topics);
         let mut topics = self.input_topics();
@@ -176,17 +178,17 @@ impl Member {
         self.current.as_ref().map_or(0, |current| current.epoch)
     }
 
-    /// The process that it is a thread of. Threads of a process share its state on disk.
+    /// The process that the member is a thread of. Threads of a process share its state on disk.
     pub(crate) fn process_id(&self) -> &str {
         self.metadata.as_ref().map_or("", |metadata| metadata.process_id.as_str())
     }
 
-    /// All tasks that nobody else may get yet.
+    /// The tasks that the member owns or is still revoking.
     pub fn held(&self) -> impl Iterator<Item = &Task> {
         self.current.iter().flat_map(|current| current.assigned.keys().chain(current.revoking.keys()))
     }
 
-    /// The warm-up tasks in its target.
+    /// The warm-up tasks in the member's target.
     pub(crate) fn warmups(&self) -> impl Iterator<Item = &Task> {
         // Tasks are ordered by role, and this role is the last.
         let first = || Task { role: Role::Warmup, subtopology: Str::default(), partition: i32::MIN };
@@ -197,15 +199,14 @@ impl Member {
         self.is_stable && self.epoch() == epoch
     }
 
-    /// Whether it has to give up tasks first.
     pub(crate) fn is_revoking(&self) -> bool {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Unrevoked)
     }
 }
 
 impl Current {
-    /// Whether the member has nothing to give up or to wait for. Earlier versions do not know the
-    /// mark, and store members as stable that have outdated tasks.
+    /// Whether the member has no task to revoke or to wait for. Earlier versions do not know the `OUTDATED` mark, and
+    /// may store a member with outdated tasks as stable.
     pub(crate) fn is_stable(&self) -> bool {
         self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
     }

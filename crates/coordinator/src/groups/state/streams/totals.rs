@@ -13,14 +13,14 @@ pub struct Totals {
     /// Members whose target has tasks, and the warm-up tasks in all targets.
     pub owners: usize,
     pub warmups: usize,
-    /// The epochs of members that are stable or have left for now.
+    /// The epochs of members that are stable or have left temporarily.
     pub settled: Tally<i32>,
     /// Members with an endpoint, and the sum of their [`endpoint_digest`].
     pub endpoints: usize,
     pub endpoint_digests: usize,
-    /// The active tasks that members have, or are giving up.
+    /// The active tasks that members have, or are revoking.
     active: Tally<(Str, i32)>,
-    /// The tasks of all roles that members have or are giving up, each with its process.
+    /// The tasks of all roles that members have or are revoking, each with its process.
     in_process: Tally<(Str, i32, Str)>,
 }
 

@@ -72,31 +72,31 @@ fn tasks_are_shared_and_stay_where_they_are() {
     let cases = [
         ("1: 2:", "a=4", 0, "a0,a2 a1,a3"),
         ("1: 2:", "a=1 b=2", 0, "a0,b1 b0"),
-        // Tasks with state are shared alone, and processes before their threads.
+        // Stateful tasks are balanced separately, and across processes before threads.
         ("1:a0,a1,b0,b1 2:", "a=2 b=2!", 0, "a0,b0 a1,b1"),
         ("1: 1: 2: 2:", "a=2!", 0, "a0  a1 "),
-        // One joins: only what is too much for the others moves.
+        // A member joins: only the other members' excess tasks move.
         ("1:a0,a1 2:a2,a3 3:", "a=4", 0, "a0,a1 a2 a3"),
-        // One has left.
+        // A member has left.
         ("1:a0,a1 2:a2", "a=4", 0, "a0,a1 a2,a3"),
         ("1:a0,a1,a2,a3", "a=2", 0, "a0,a1"),
         // More members than tasks.
         ("1: 2:a0 3:", "a=1", 0, " a0 "),
-        // The task of one that has left goes where a copy of its state is.
+        // A departed member's task goes to the member with its standby.
         ("1:a0 2:a1s 3:", "a=2!", 0, "a0 a1 "),
-        // A thread hands over to another of its process.
+        // A task moves to another thread of the same process.
         ("1:a0,a1 1: 2:", "a=2!", 0, "a0 a1 "),
-        // Copies are kept by other processes, and stay there.
+        // Standbys go to other processes, and stay there.
         ("1: 2:", "a=2!", 1, "a0,a1s a1,a0s"),
         ("1: 2:", "a=2", 1, "a0 a1"),
         ("1:a0 2:a1 3:a0s,a1s", "a=2!", 1, "a0,a1s a1 a0s"),
         ("1: 1:", "a=2!", 1, "a0 a1"),
         ("1: 2: 3:", "a=1!", 5, "a0 a0s a0s"),
         ("", "a=2", 0, ""),
-        // An application that was restarted gets back what it has the state of, and the others keep the rest.
+        // A restarted instance gets back the tasks whose state it has, and the other members keep the rest.
         ("1:a0,a1,a2,a3 2:a0=5,a1=5", "a=4!", 0, "a2,a3 a0,a1"),
         ("1:a0,a1,a2,a3 2:a0=5", "a=4!", 0, "a1,a2 a0,a3"),
-        // The newest state counts, but a copy that is kept up to date is better.
+        // The newest state on disk wins, but a standby takes precedence.
         ("1: 2:a0=5 3:a0=7", "a=1!", 0, "  a0"),
         ("1:a0s 2:a0=5 3:", "a=1!", 0, "a0  "),
         ("1:a0 2: 3:a0=7", "a=1!", 1, "a0  a0s"),
@@ -112,7 +112,7 @@ fn a_task_moves_when_its_next_member_has_the_state() {
         ("1+:a0,a1,b0,b1 2+:", "a=2! b=2", 0, "a0,a1,b0 b1,a1w"),
         ("1+:a0,a1 2+:a1w,a1=5", "a=2!", 0, "a0,a1 a1w"),
         ("1+:a0,a1 2+:a0w,a0=9", "a=2!", 0, "a1 a0"),
-        // Two at a time, and those that have begun go on.
+        // Two tasks warm up at a time, and warm-ups in progress continue.
         ("1+:a0,a1,a2,a3,a4,a5 2+:", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a3w,a4w"),
         ("1+:a0,a1,a2,a3,a4,a5 2+:a4w,a5w", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a4w,a5w"),
         // There is nothing to wait for if nobody has the state, or the same process has it.
@@ -185,7 +185,7 @@ fn copies_are_kept_in_other_zones() {
         (0..given.len()).filter(has_copy).collect()
     };
     assert_eq!(with_copies(&assign(&first, &plan, &spread, 0)), [3]);
-    // Copies that were made without regard to zones move.
+    // Standbys that were assigned without regard to zones move.
     let given = assign(&first, &plan, &Standbys { count: 1, spread_over: Vec::new() }, 0);
     assert_eq!(with_copies(&given), [2, 3]);
     let second: Vec<Candidate<'_>> = (0..4).map(|index| member(index, Some(&given[index]))).collect();
