@@ -27,7 +27,7 @@ impl Default for RequestMetrics {
 
 impl RequestMetrics {
     /// Records a request's latency, and the errors in its response, if any.
-    pub fn responded(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) {
+    pub fn record_request(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) {
         let Some(api) = self.apis.get(key as usize) else { return };
         api.times.record(took);
         if let Some(response) = response {
@@ -84,8 +84,8 @@ mod tests {
         let topic = FetchableTopicResponse { partitions, ..Default::default() };
         let response = FetchResponse { responses: vec![topic], ..Default::default() };
         let metrics = RequestMetrics::default();
-        metrics.responded(ApiKey::Fetch, Duration::from_millis(3), Some(&response));
-        metrics.responded(ApiKey::Produce, Duration::from_millis(1), None);
+        metrics.record_request(ApiKey::Fetch, Duration::from_millis(3), Some(&response));
+        metrics.record_request(ApiKey::Produce, Duration::from_millis(1), None);
         let errors: Vec<_> = metrics.errors().collect();
         let expected =
             [(ApiKey::Fetch, ErrorCode::UnknownServerError, 1), (ApiKey::Fetch, ErrorCode::NotLeaderOrFollower, 2)];

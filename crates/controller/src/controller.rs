@@ -19,7 +19,9 @@ use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage, set_aside};
-use crate::service::{ControllerService, Driver, Input, LoadSurvey, RunningNotice, know_members, survey_while_leading};
+use crate::service::{
+    ControllerService, Driver, Input, LoadSurvey, RunningNotice, survey_while_leading, track_member_addresses,
+};
 
 /// The capacity of the driver's input queue, and of the actor's request queue.
 const INPUT_LIMIT: usize = 1024;
@@ -288,13 +290,13 @@ impl RaftThread {
         tasks.spawn(boxed(quorum.clone().become_member(self.config.cluster_id.clone())));
         let limits = &self.config.listener_limits;
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
-        tasks.spawn(boxed(know_members(quorum.clone(), limiter.clone())));
+        tasks.spawn(boxed(track_member_addresses(quorum.clone(), limiter.clone())));
         tasks.spawn(boxed(quorum.clone().track_catch_up()));
         if let Some(clients) = &self.clients {
             tasks.spawn(boxed(publish_metadata(quorum.clone(), clients.clone())));
         }
         if self.config.joins_as_voter || self.config.initial_controllers.len() > 1 {
-            tasks.spawn(boxed(quorum.clone().ask_for_vote()));
+            tasks.spawn(boxed(quorum.clone().auto_join_as_voter()));
         }
         let last_health = self.health.clone();
         tasks.spawn(boxed(publish_health(self.config, quorum.clone(), states, self.active, self.health)));
@@ -305,7 +307,7 @@ impl RaftThread {
             }
             // An error means that the handle was dropped, which also stops the controller.
             _ = stopped => {}
-            () = failed(quorum.watch_failure()) => {}
+            () = wait_for_failure(quorum.watch_failure()) => {}
         }
         tasks.shutdown().await;
         let failure = quorum.watch_failure().borrow().clone();
@@ -340,7 +342,7 @@ async fn serve(
     }
 }
 
-async fn failed(mut failure: watch::Receiver<Option<String>>) {
+async fn wait_for_failure(mut failure: watch::Receiver<Option<String>>) {
     // The sender lives as long as the quorum.
     let _ = failure.wait_for(Option::is_some).await;
 }
@@ -405,7 +407,7 @@ impl ControllerHandle {
     }
 
     /// The listener's metrics, if it uses TLS or SASL. An unsecured listener does not count the traffic of nodes.
-    pub fn closed_network(&self) -> Option<Arc<NetworkMetrics>> {
+    pub fn secured_listener_metrics(&self) -> Option<Arc<NetworkMetrics>> {
         let clients = self.clients.0.as_ref().filter(|clients| !clients.security.is_open())?;
         Some(clients.threads.metrics().clone())
     }

@@ -166,7 +166,7 @@ impl Fetcher {
         // The previous append has to be committed before the next fetch. A slow partition is left out of that fetch.
         let deadline = Instant::now() + SHORT_WAIT;
         for (at, log) in served.into_iter().filter(|(_, log)| log.high_watermark < log.end) {
-            let _is_left_out = self.link.host.replicas.committed(at, log.leader_epoch, log.end - 1, deadline).await;
+            let _is_left_out = self.link.host.replicas.await_commit(at, log.leader_epoch, log.end - 1, deadline).await;
         }
         bytes
     }

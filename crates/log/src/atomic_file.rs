@@ -31,7 +31,7 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
     let renamed = write_temporary(fs, &temporary, bytes, sync)
         .and_then(|()| fs.rename(&temporary, path).context("rename into place", path));
     if renamed.is_err()
-        && let Err(left) = remove_if_there(fs, &temporary)
+        && let Err(left) = remove_if_exists(fs, &temporary)
     {
         // The temporary file is never read; removing it frees space, which matters most on a full
         // disk.
@@ -65,7 +65,7 @@ pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<
     Ok(Some(bytes))
 }
 
-pub(crate) fn remove_if_there(fs: &dyn FileSystem, path: &Path) -> Result<(), StorageError> {
+pub(crate) fn remove_if_exists(fs: &dyn FileSystem, path: &Path) -> Result<(), StorageError> {
     match fs.remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(StorageError::new("remove", path, error)),
         _ => Ok(()),

@@ -67,7 +67,7 @@ impl EpochFile {
             self.sync_content(fs)?;
             let directory = parent(&self.path);
             fs.sync_directory(directory).context("sync", directory)?;
-            self.synced(version);
+            self.mark_durable(version);
         }
         Ok(())
     }
@@ -126,7 +126,7 @@ impl EpochFile {
     }
 
     /// Records that this version is durable.
-    pub(crate) fn synced(&self, version: u64) {
+    pub(crate) fn mark_durable(&self, version: u64) {
         let mut versions = self.versions();
         versions.durable = versions.durable.max(version);
     }

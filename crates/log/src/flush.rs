@@ -104,9 +104,9 @@ impl FlushTicket {
     }
 
     /// Records that the whole volume was synced after [`FlushTicket::write_out`].
-    pub(crate) fn volume_synced(&self) {
+    pub(crate) fn on_volume_synced(&self) {
         if let Some(epochs) = &self.epochs {
-            epochs.file.synced(epochs.version);
+            epochs.file.mark_durable(epochs.version);
         }
         self.outcome.get_or_init(|| Ok(()));
     }
@@ -155,7 +155,7 @@ impl FlushTicket {
             self.storage.fs.sync_directory(above).context("sync", above)?;
         }
         if let Some(epochs) = &self.epochs {
-            epochs.file.synced(epochs.version);
+            epochs.file.mark_durable(epochs.version);
         }
         Ok(())
     }

@@ -189,7 +189,7 @@ struct OrderCheck<'a> {
     known: KnownBounds<'a>,
     expected: Option<Offset>,
     /// Position and offset of the last batch, if it follows a gap.
-    behind_gap: Option<(u64, Offset)>,
+    after_gap: Option<(u64, Offset)>,
     /// The current leader epoch, with position and offset of its first batch.
     epoch: Option<(LeaderEpoch, u64, Offset)>,
     /// The number of batches whose epoch contradicts the checkpoint file. `unknown_epoch` is set if
@@ -207,7 +207,7 @@ impl<'a> OrderCheck<'a> {
         OrderCheck {
             known,
             expected: known.first_offset,
-            behind_gap: None,
+            after_gap: None,
             epoch: None,
             unknown_epochs: 0,
             unknown_epoch: None,
@@ -220,18 +220,18 @@ impl<'a> OrderCheck<'a> {
     fn check(&mut self, position: u64, header: &BatchHeader) -> Result<(), InvalidBatch> {
         let base_offset = header.base_offset;
         if self.expected.is_some_and(|expected| base_offset < expected) {
-            return Err(match self.behind_gap {
-                Some((suspect, offset)) => (suspect, wrong(offset, NEXT_IS_LOWER)),
-                None => (position, wrong(base_offset, USED_BEFORE)),
+            return Err(match self.after_gap {
+                Some((suspect, offset)) => (suspect, inconsistent_batch(offset, NEXT_IS_LOWER)),
+                None => (position, inconsistent_batch(base_offset, USED_BEFORE)),
             });
         }
         let has_gap = self.expected.is_some_and(|expected| base_offset > expected);
         if has_gap && self.known.end_is_certain && base_offset >= self.known.end {
-            return Err((position, wrong(base_offset, TOO_HIGH)));
+            return Err((position, inconsistent_batch(base_offset, TOO_HIGH)));
         }
         let epoch = header.partition_leader_epoch;
         if self.epoch.is_some_and(|(last, ..)| epoch < last) {
-            return Err(self.epoch_too_high().unwrap_or((position, wrong(base_offset, EPOCH_FELL))));
+            return Err(self.epoch_too_high().unwrap_or((position, inconsistent_batch(base_offset, EPOCH_FELL))));
         }
         if self.epoch.is_none_or(|(last, ..)| epoch > last) {
             self.epoch = Some((epoch, position, base_offset));
@@ -243,8 +243,8 @@ impl<'a> OrderCheck<'a> {
             self.unknown_epoch = Some((position, base_offset));
         }
         let is_thinned = i64::from(header.record_count) != i64::from(header.last_offset_delta) + 1;
-        self.shows_compaction |= self.behind_gap.is_some() || is_thinned;
-        self.behind_gap = has_gap.then_some((position, base_offset));
+        self.shows_compaction |= self.after_gap.is_some() || is_thinned;
+        self.after_gap = has_gap.then_some((position, base_offset));
         self.expected = Some(header.next_offset());
         Ok(())
     }
@@ -254,15 +254,15 @@ impl<'a> OrderCheck<'a> {
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));
-        (!is_known).then(|| (suspect, wrong(offset, EPOCH_TOO_HIGH)))
+        (!is_known).then(|| (suspect, inconsistent_batch(offset, EPOCH_TOO_HIGH)))
     }
 
     /// Checks whether the batches may end here, at `problem` or at the end of the file.
     fn end(&self, position: u64, problem: Option<BatchError>) -> WalkEnd {
         let too_high = self.expected.is_some_and(|expected| expected > self.known.end);
-        match self.behind_gap {
+        match self.after_gap {
             Some((suspect, offset)) if too_high && (self.known.end_is_certain || !self.shows_compaction) => {
-                return WalkEnd { position: suspect, problem: Some(wrong(offset, TOO_HIGH)) };
+                return WalkEnd { position: suspect, problem: Some(inconsistent_batch(offset, TOO_HIGH)) };
             }
             _ => {}
         }
@@ -274,14 +274,14 @@ impl<'a> OrderCheck<'a> {
         // batch contradicts the file, the file is wrong.
         match self.unknown_epoch {
             Some((suspect, offset)) if self.unknown_epochs == 1 && !self.known.end_is_certain => {
-                WalkEnd { position: suspect, problem: Some(wrong(offset, EPOCH_UNKNOWN)) }
+                WalkEnd { position: suspect, problem: Some(inconsistent_batch(offset, EPOCH_UNKNOWN)) }
             }
             _ => WalkEnd { position, problem },
         }
     }
 }
 
-fn wrong(base_offset: Offset, what: &'static str) -> BatchError {
+fn inconsistent_batch(base_offset: Offset, what: &'static str) -> BatchError {
     BatchError::Inconsistent { base_offset, what }
 }
 

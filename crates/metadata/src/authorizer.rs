@@ -9,7 +9,7 @@ use raftsman_settings::topic;
 use raftsman_types::{Caller, Counter, Principal};
 
 use crate::MetadataImage;
-use crate::acl::{Acl, Asked, Denial, DenialCause, Operation, Resource, ResourceType, Verdict, WILDCARD};
+use crate::acl::{AccessRequest, Acl, Denial, DenialCause, Operation, Resource, ResourceType, Verdict, WILDCARD};
 
 /// A node's authorization settings. The default denies everything that no ACL allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -91,7 +91,7 @@ impl Authorizer {
         operation: Operation,
         resource: Resource<'_>,
     ) -> bool {
-        !self.is_enforcing() || self.has_right(image, caller, operation, resource)
+        !self.is_enforcing() || self.has_permission(image, caller, operation, resource)
     }
 
     /// Whether the caller has one of two permissions. A denial is reported for the second.
@@ -102,7 +102,7 @@ impl Authorizer {
         first: (Operation, Resource<'_>),
         second: (Operation, Resource<'_>),
     ) -> bool {
-        self.has_right(image, caller, first.0, first.1) || self.is_authorized(image, caller, second.0, second.1)
+        self.has_permission(image, caller, first.0, first.1) || self.is_authorized(image, caller, second.0, second.1)
     }
 
     /// Whether the caller may perform the operation on some resource of the type, existing or not. A denial
@@ -163,16 +163,22 @@ impl Authorizer {
         standard.settings.has_anonymous_nodes && is_open(before) && !is_open(after)
     }
 
-    fn has_right(&self, image: &MetadataImage, caller: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
+    fn has_permission(
+        &self,
+        image: &MetadataImage,
+        caller: &Caller,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> bool {
         self.asked(caller, operation).is_none_or(|(standard, asked)| standard.judge(image, asked, resource).is_ok())
     }
 
     /// The authorizer and the check to evaluate; `None` if the caller may do everything.
-    fn asked<'a>(&'a self, caller: &'a Caller, operation: Operation) -> Option<(&'a Standard, Asked<'a>)> {
+    fn asked<'a>(&'a self, caller: &'a Caller, operation: Operation) -> Option<(&'a Standard, AccessRequest<'a>)> {
         let standard = self.0.as_deref()?;
         match &caller.principal {
             Principal::User(user) if !standard.settings.super_users.contains(user) => {
-                Some((standard, Asked { user, address: caller.address, operation }))
+                Some((standard, AccessRequest { user, address: caller.address, operation }))
             }
             Principal::User(_) | Principal::Node => None,
         }
@@ -183,7 +189,7 @@ impl Standard {
     fn judge<'a>(
         &self,
         image: &'a MetadataImage,
-        asked: Asked<'_>,
+        asked: AccessRequest<'_>,
         resource: Resource<'_>,
     ) -> Result<(), DenialCause<'a>> {
         let judged = self.by_acls(image, asked, resource.resource_type(), resource.name());
@@ -203,7 +209,7 @@ impl Standard {
     fn by_acls<'a>(
         &self,
         image: &'a MetadataImage,
-        asked: Asked<'_>,
+        asked: AccessRequest<'_>,
         resource_type: ResourceType,
         name: &str,
     ) -> Result<(), DenialCause<'a>> {

@@ -47,5 +47,5 @@ pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;
 pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, RetentionConflict, StaticSettings, ThrottledSide};
-pub use suspension::{CLOCK_SKEW_MAX_MS, Suspension, SuspensionCause, Suspensions};
+pub use suspension::{MAX_CLOCK_SKEW_MS, Suspension, SuspensionCause, Suspensions};
 pub use topic_source::{RestoredPartition, RestoredTopic, TopicSource};

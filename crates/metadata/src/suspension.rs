@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The maximum clock skew from the majority of nodes. A node with a larger skew stops deleting data.
-pub const CLOCK_SKEW_MAX_MS: u64 = 300_000;
+pub const MAX_CLOCK_SKEW_MS: u64 = 300_000;
 
 /// When there are more entries than this, confirmed suspensions are evicted.
 const MAX_ENTRIES: usize = 4096;

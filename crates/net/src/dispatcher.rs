@@ -72,7 +72,7 @@ pub struct Dispatched {
 
 impl Dispatched {
     /// Wraps a response that is already complete.
-    pub(crate) fn responded(frame: Frame) -> Dispatched {
+    pub(crate) fn from_frame(frame: Frame) -> Dispatched {
         Dispatched { response: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
     }
 

@@ -15,7 +15,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_rejected_connection_is_called_that() {
+    async fn the_root_cause_of_a_failed_connect_is_the_os_error() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);

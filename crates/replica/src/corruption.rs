@@ -19,7 +19,7 @@ const MAX_RETRY: Duration = Duration::from_secs(10);
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The most ranges that a message lists.
-const RANGES_LISTED: usize = 5;
+const MAX_LISTED_RANGES: usize = 5;
 
 /// What a broker knows about corruption in its replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -224,7 +224,9 @@ impl Finding {
 /// Ranges of offsets with inclusive ends, such as `5-7, 20-20`.
 pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
     let mut listed: Vec<_> =
-        ranges.iter().take(RANGES_LISTED).map(|range| format!("{}-{}", range.start, range.end - 1)).collect();
-    listed.extend((ranges.len() > RANGES_LISTED).then(|| format!("and {} more ranges", ranges.len() - RANGES_LISTED)));
+        ranges.iter().take(MAX_LISTED_RANGES).map(|range| format!("{}-{}", range.start, range.end - 1)).collect();
+    listed.extend(
+        (ranges.len() > MAX_LISTED_RANGES).then(|| format!("and {} more ranges", ranges.len() - MAX_LISTED_RANGES)),
+    );
     listed.join(", ")
 }

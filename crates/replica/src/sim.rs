@@ -11,7 +11,7 @@
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
 //!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
 //!   replicas between log directories;
-//! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::responded`] replace the task
+//! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::on_response`] replace the task
 //!   that talks to the controller. There is one, which waits for each response before it sends the
 //!   next request;
 //! - [`wanted_streams`](SteppedReplicas::wanted_streams), [`dial`](SteppedReplicas::dial) and
@@ -95,11 +95,11 @@ pub struct DeletionWait {
 }
 
 impl DeletionWait {
-    /// The low watermark once the wait is over, as returned by [`ReplicaManager::deleted`]; `None`
+    /// The low watermark once the wait is over, as returned by [`ReplicaManager::await_deletion`]; `None`
     /// before. Do not call it again after that.
     ///
     /// # Errors
-    /// As for [`ReplicaManager::deleted`].
+    /// As for [`ReplicaManager::await_deletion`].
     pub fn state(&mut self) -> Option<Result<Offset, DeleteRecordsError>> {
         if let Err(error) = self.wait_for_replicas() {
             return Some(Err(error));
@@ -159,7 +159,7 @@ impl SteppedReplicas {
         assert_eq!(config.fetchers, 1, "a simulation has one stream for each leader");
         // A fixed hash key: a random one would order the keys differently in each run.
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
-        let manager = ReplicaManager::open_in(ByHand, config, directories, link, clock)?;
+        let manager = ReplicaManager::open_in(ManualDrivers, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
         let turns = manager.inner.directories.iter().map(|_| None).collect();
         Ok(SteppedReplicas { manager, housekeeping, cleaner, turns })
@@ -173,9 +173,9 @@ impl SteppedReplicas {
         self.manager.core().broker_epoch()
     }
 
-    /// See [`ReplicaManager::controller_heard`].
-    pub fn controller_heard(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
-        self.manager.core().controller_heard(sent, response)
+    /// See [`ReplicaManager::on_controller_response`].
+    pub fn on_controller_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
+        self.manager.core().on_controller_response(sent, response)
     }
 
     /// Whether this broker was paused and does not know yet what happened meanwhile. Requests wait
@@ -187,7 +187,7 @@ impl SteppedReplicas {
     /// Starts to wait for the commit of appended records.
     ///
     /// # Errors
-    /// As for [`ReplicaManager::committed`].
+    /// As for [`ReplicaManager::await_commit`].
     pub fn wait_for_commit(
         &self,
         at: TopicIdPartition,
@@ -211,7 +211,7 @@ impl SteppedReplicas {
     /// Starts to wait until no live replica has the deleted records any more.
     ///
     /// # Errors
-    /// As for [`ReplicaManager::deleted`].
+    /// As for [`ReplicaManager::await_deletion`].
     pub fn wait_for_deletion(
         &self,
         at: TopicIdPartition,
@@ -219,7 +219,7 @@ impl SteppedReplicas {
     ) -> Result<DeletionWait, DeleteRecordsError> {
         let partition = self.manager.partition(at).ok_or(DeleteRecordsError::NotLeaderOrFollower)?;
         let leader = Arc::clone(&partition);
-        let moving = Box::pin(async move { leader.remote_start_moved(deleted).await });
+        let moving = Box::pin(async move { leader.wait_for_remote_start(deleted).await });
         let mut wait = DeletionWait { partition, deleted, moving: Some(moving), tiered_start: None, receiver: None };
         wait.wait_for_replicas().map(|()| wait)
     }
@@ -383,8 +383,8 @@ impl IsrRequest {
     }
 
     /// Reports the controller's response to the leaders.
-    pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
-        self.0.responded(response);
+    pub fn on_response(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
+        self.0.on_response(response);
     }
 }
 
@@ -397,8 +397,8 @@ impl RemoteLogCommit {
     }
 
     /// Requeues the changes that the controller has not accepted. Returns whether any change was accepted.
-    pub fn responded(self, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
-        self.0.responded(&self.1, response)
+    pub fn on_response(self, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+        self.0.on_response(&self.1, response)
     }
 }
 
@@ -415,8 +415,8 @@ impl FollowerStream {
     }
 
     /// Subscribes all partitions. Call it when the leader has accepted the stream.
-    pub fn connected(&mut self) {
-        self.connection.connected();
+    pub fn on_connected(&mut self) {
+        self.connection.on_connected();
     }
 
     pub fn receive(&mut self, frame: pb::LeaderFrame) {
@@ -439,8 +439,8 @@ impl FollowerStream {
     }
 
     /// Reports that the connection is closed.
-    pub fn ended(self) {
-        self.connection.ended();
+    pub fn on_end(self) {
+        self.connection.on_end();
     }
 }
 
@@ -461,8 +461,8 @@ impl AcceptedStream {
     }
 
     /// Reports that the connection is closed.
-    pub fn ended(self) {
-        self.connection.ended();
+    pub fn on_end(self) {
+        self.connection.on_end();
     }
 }
 
@@ -474,6 +474,6 @@ fn ready<T>(frame: Poll<Option<T>>) -> Option<T> {
 }
 
 /// Drivers that start no threads or tasks, because the simulation takes every step.
-pub(crate) struct ByHand;
+pub(crate) struct ManualDrivers;
 
-impl Drivers for ByHand {}
+impl Drivers for ManualDrivers {}

@@ -44,7 +44,7 @@ impl Throttle {
         self.moves.state.lock().allowance(now)
     }
 
-    pub fn moved(&self, bytes: usize, now: MonotonicTime) {
+    pub fn record_bytes(&self, bytes: usize, now: MonotonicTime) {
         self.moves.state.lock().spend(bytes, now);
     }
 

@@ -59,7 +59,7 @@ impl CatchUpWindow {
     }
 
     /// Records an append to one of the follower's partitions. `is_behind` says whether the follower lags there.
-    pub fn appended(&mut self, bytes: usize, is_behind: bool) {
+    pub fn on_append(&mut self, bytes: usize, is_behind: bool) {
         self.quiet_bytes = 0;
         if is_behind {
             self.earned_bytes = (self.earned_bytes + bytes).min(MAX_EARNED_BYTES);
@@ -79,7 +79,7 @@ impl CatchUpWindow {
     }
 
     /// Frees the window space of the records below `offset`, which the follower has acknowledged.
-    pub fn acked(&mut self, subscription: u32, offset: Offset) {
+    pub fn on_ack(&mut self, subscription: u32, offset: Offset) {
         let acked = self.unacked.extract_if((subscription, Offset::MIN)..=(subscription, offset), |_, _| true);
         self.unacked_bytes -= acked.map(|(_, (bytes, _))| bytes).sum::<usize>();
     }
@@ -115,7 +115,7 @@ impl CatchUpWindow {
     }
 
     /// Whether [`next_waiting`](Self::next_waiting) has a subscription.
-    pub fn can_go_on(&self) -> bool {
+    pub fn can_serve_next(&self) -> bool {
         self.has_waiting() && self.is_open()
     }
 
@@ -151,21 +151,21 @@ mod tests {
     fn only_acks_of_the_same_subscription_make_space() {
         let mut window = CatchUpWindow::new(1000);
         assert_eq!(fill(&mut window, 0), 10);
-        window.acked(0, 10);
-        window.acked(2, 10);
-        window.acked(1, Offset::MIN);
+        window.on_ack(0, 10);
+        window.on_ack(2, 10);
+        window.on_ack(1, Offset::MIN);
         assert!(!window.is_open());
-        window.acked(1, 3);
+        window.on_ack(1, 3);
         assert_eq!(fill(&mut window, 10), 3);
     }
 
     #[test]
     fn records_appended_to_a_log_that_is_behind_come_on_top() {
         let mut window = CatchUpWindow::new(1000);
-        window.appended(700, false);
-        window.appended(500, true);
+        window.on_append(700, false);
+        window.on_append(500, true);
         assert_eq!(fill(&mut window, 0), 15);
-        window.appended(1 << 30, true);
+        window.on_append(1 << 30, true);
         window.sent(1, 16, MAX_EARNED_BYTES - 200, at(0));
         assert_eq!(fill(&mut window, 16), 2);
     }
@@ -189,7 +189,7 @@ mod tests {
         assert!(!window.is_open());
         window.sent(1, 2, 1, at(0));
         assert_eq!(fill(&mut window, 2), 1000);
-        window.appended(1, false);
+        window.on_append(1, false);
         assert!(!window.is_open());
     }
 
@@ -213,7 +213,7 @@ mod tests {
         for offset in 0..8 {
             let subscription = window.next_waiting().unwrap();
             window.sent(subscription, offset, 100, at(0));
-            window.acked(subscription, offset);
+            window.on_ack(subscription, offset);
             window.wait(subscription);
             served.push(subscription);
         }

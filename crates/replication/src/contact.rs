@@ -84,7 +84,7 @@ impl ControllerContact {
     }
 
     /// Records that this broker has registered again, which ends all its earlier leaderships.
-    pub fn registered(&mut self) {
+    pub fn on_registered(&mut self) {
         self.is_deposed = false;
     }
 
@@ -208,7 +208,7 @@ mod tests {
         let mut contact = ControllerContact::new(at(100), SESSION);
         contact.depose();
         assert!(contact.is_deposed());
-        contact.registered();
+        contact.on_registered();
         assert!(!contact.is_deposed() && contact.may_serve(at(200), FollowerConfirmation::Missing));
         assert_eq!(contact.last(), at(100), "a registration is no answered heartbeat");
     }

@@ -247,20 +247,20 @@ impl Follower {
             }
             FollowerEvent::Data { subscription, previous_offset, previous_epoch, high_watermark, log_start_offset } => {
                 if self.is_current(subscription) {
-                    self.data(previous_offset, previous_epoch, high_watermark, log_start_offset, effects);
+                    self.on_data(previous_offset, previous_epoch, high_watermark, log_start_offset, effects);
                 }
             }
             FollowerEvent::Appended { log_end_offset, last_epoch } => {
-                self.appended(log_end_offset, last_epoch, effects)
+                self.on_append(log_end_offset, last_epoch, effects)
             }
             FollowerEvent::AppendRejected => self.back_off(now),
-            FollowerEvent::DiskFull => self.disk_full(now, effects),
+            FollowerEvent::DiskFull => self.on_disk_full(now, effects),
             FollowerEvent::DiskHasSpace => {
                 if matches!(self.state, FollowerState::DiskFull(_)) {
                     self.subscribe(effects);
                 }
             }
-            FollowerEvent::Flushed { flushed_offset } => self.flushed(flushed_offset, effects),
+            FollowerEvent::Flushed { flushed_offset } => self.on_flush(flushed_offset, effects),
             FollowerEvent::Watermark { subscription, high_watermark, log_start_offset } => {
                 if self.is_current(subscription) {
                     self.raise_high_watermark(high_watermark, effects);
@@ -282,11 +282,11 @@ impl Follower {
             }
             FollowerEvent::Rejected { subscription, error, log_start_offset } => {
                 if self.is_current(subscription) {
-                    self.rejected(now, error, log_start_offset, effects);
+                    self.on_rejection(now, error, log_start_offset, effects);
                 }
             }
             FollowerEvent::Truncated { log, last_epoch, last_record_epoch } => {
-                self.truncated(log, last_epoch, last_record_epoch);
+                self.on_truncation(log, last_epoch, last_record_epoch);
                 self.subscribe(effects);
             }
             FollowerEvent::Tick => match self.state {
@@ -319,7 +319,7 @@ impl Follower {
 
     /// Tells the leader immediately that the disk is full. Otherwise commits would wait for this follower until it has
     /// lagged for too long.
-    fn disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
+    fn on_disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
         match self.state {
             FollowerState::Subscribed(subscription) => effects.push(FollowerEffect::ReportDiskFull { subscription }),
             FollowerState::DiskFull(_) => {}
@@ -328,7 +328,7 @@ impl Follower {
         self.state = FollowerState::DiskFull(now + DISK_CHECK_INTERVAL);
     }
 
-    fn data(
+    fn on_data(
         &mut self,
         previous_offset: Offset,
         previous_epoch: LeaderEpoch,
@@ -355,7 +355,7 @@ impl Follower {
         effects.push(FollowerEffect::Append);
     }
 
-    fn appended(&mut self, log_end_offset: Offset, last_epoch: LeaderEpoch, effects: &mut Vec<FollowerEffect>) {
+    fn on_append(&mut self, log_end_offset: Offset, last_epoch: LeaderEpoch, effects: &mut Vec<FollowerEffect>) {
         assert!(
             log_end_offset >= self.log.end,
             "an append moved the log end from {} to {log_end_offset}",
@@ -372,7 +372,7 @@ impl Follower {
         }
     }
 
-    fn flushed(&mut self, flushed_offset: Offset, effects: &mut Vec<FollowerEffect>) {
+    fn on_flush(&mut self, flushed_offset: Offset, effects: &mut Vec<FollowerEffect>) {
         assert!(flushed_offset <= self.log.end, "flushed {flushed_offset} past the log end {}", self.log.end);
         if flushed_offset > self.log.flushed {
             self.log.flushed = flushed_offset;
@@ -411,7 +411,7 @@ impl Follower {
         }
     }
 
-    fn rejected(
+    fn on_rejection(
         &mut self,
         now: MonotonicTime,
         error: ErrorCode,
@@ -442,7 +442,7 @@ impl Follower {
         self.back_off(now);
     }
 
-    fn truncated(&mut self, log: LogPosition, last_epoch: LeaderEpoch, last_record_epoch: LeaderEpoch) {
+    fn on_truncation(&mut self, log: LogPosition, last_epoch: LeaderEpoch, last_record_epoch: LeaderEpoch) {
         self.log = log;
         self.leaders_log_start = 0;
         // The durable log start offset is unknown until the driver reports it.

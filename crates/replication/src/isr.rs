@@ -47,7 +47,7 @@ impl Isr {
         self.committed.iter().chain(proposed.filter(|id| !self.committed.contains(id))).copied()
     }
 
-    pub fn counts(&self, broker: BrokerId) -> bool {
+    pub fn maximal_contains(&self, broker: BrokerId) -> bool {
         self.maximal().any(|id| id == broker)
     }
 

@@ -21,7 +21,7 @@ pub struct LogPosition {
 
 impl LogPosition {
     /// The offset up to which records count as stored.
-    pub fn counted(&self, durability: Durability) -> Offset {
+    pub fn stored_offset(&self, durability: Durability) -> Offset {
         match durability {
             Durability::Written => self.end,
             Durability::Flushed => self.flushed,

@@ -217,7 +217,7 @@ fn follower_state(follower: &Follower) -> String {
 
 fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
     let partition_epoch = PartitionEpoch(line.number_or("on", 0) as i32);
-    let responded = |response| Some(LeaderEvent::IsrResponse { partition_epoch, response });
+    let on_response = |response| Some(LeaderEvent::IsrResponse { partition_epoch, response });
     match line.verb {
         "append" => Some(LeaderEvent::Appended { log_end_offset: line.words[0].parse().expect("an offset") }),
         "flush" => Some(LeaderEvent::Flushed { flushed_offset: line.words[0].parse().expect("an offset") }),
@@ -247,10 +247,10 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
             log_start_offset: line.number_or("start", 0),
             epoch_end: line.epoch_end("known"),
         }),
-        "committed" => responded(IsrResponse::Committed),
-        "refused" => responded(IsrResponse::Rejected(line.error())),
-        "not-taken" => responded(IsrResponse::NotTaken),
-        "unknown" => responded(IsrResponse::Unknown),
+        "committed" => on_response(IsrResponse::Committed),
+        "refused" => on_response(IsrResponse::Rejected(line.error())),
+        "not-taken" => on_response(IsrResponse::NotTaken),
+        "unknown" => on_response(IsrResponse::Unknown),
         "may-append?" | "needs-tick?" => None,
         other => panic!("{other} is no event of a leader"),
     }

@@ -60,7 +60,7 @@ impl Supervisor {
     }
 
     fn measured(&self) -> Measured {
-        let of_controller = self.controller.as_ref().and_then(ControllerHandle::closed_network);
+        let of_controller = self.controller.as_ref().and_then(ControllerHandle::secured_listener_metrics);
         Measured {
             started: SystemTime::now(),
             last_backup_ms: self.last_backup_ms.clone(),

@@ -41,7 +41,7 @@ pub fn run(directory: &Path, limits: &Limits) -> Result {
     }
     log.flush(NOW)?;
     let recovery_point = log.recovery_point();
-    log.recovery_point_checkpointed(recovery_point)?;
+    log.on_recovery_point_checkpointed(recovery_point)?;
 
     let size_before = log.size_in_bytes();
     let end = log.log_end_offset();
@@ -64,7 +64,7 @@ pub fn run(directory: &Path, limits: &Limits) -> Result {
             return Err("a compacted segment was refused".into());
         }
     }
-    log.compaction_finished(&compaction);
+    log.on_compaction_finished(&compaction);
     let throughput = Throughput::since(&meter, compaction.stats().bytes_before);
     let kept = log.size_in_bytes() as f64 / size_before as f64;
     throughput.print(&format!("{:.0} % of it kept", kept * 100.0), Some(("disk", limits.read)), "");

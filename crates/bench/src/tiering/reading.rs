@@ -68,7 +68,7 @@ fn first_objects(cluster: &ProcessCluster) -> Result<Vec<Objects>> {
     let bucket = ObjectBucket::open(&config, &|_| None)?;
     let described = cluster.tools().run("kafka-topics", &["--describe", "--topic", TOPIC])?;
     let topic_id = described.split_whitespace().skip_while(|word| *word != "TopicId:").nth(1).ok_or("no topic id")?;
-    let cluster_id = block_on(async { Ok(bucket.directories().await?) })?.pop().ok_or("the bucket is empty")?;
+    let cluster_id = block_on(async { Ok(bucket.prefixes().await?) })?.pop().ok_or("the bucket is empty")?;
     let mut partitions = Vec::new();
     for (partition, local_start) in (0..).zip(offsets(cluster, TOPIC, OffsetAt::EarliestLocal)?) {
         let directory = format!("{cluster_id}/{topic_id}/{partition}");

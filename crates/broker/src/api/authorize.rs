@@ -52,27 +52,29 @@ impl<S: Node> Context<S> {
 
     /// Whether the caller has the permission. A denial is logged.
     pub fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.assert_stated(operation, resource.resource_type());
-        self.judged(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource))
+        self.assert_declared(operation, resource.resource_type());
+        self.run_authorizer(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource))
     }
 
     /// Like `is_authorized`, but logs no denial. Used for implicit checks, such as filtering a list.
     pub fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.assert_stated(operation, resource.resource_type());
-        self.judged(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
+        self.assert_declared(operation, resource.resource_type());
+        self.run_authorizer(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
     }
 
     /// Whether the caller has one of two permissions. A denial is logged for the second.
     pub fn is_authorized_by_either(&self, first: (Operation, Resource<'_>), second: (Operation, Resource<'_>)) -> bool {
-        self.assert_stated(first.0, first.1.resource_type());
-        self.assert_stated(second.0, second.1.resource_type());
-        self.judged(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
+        self.assert_declared(first.0, first.1.resource_type());
+        self.assert_declared(second.0, second.1.resource_type());
+        self.run_authorizer(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
     }
 
     /// Whether the caller has the permission on some resource of the type. A denial is logged.
     pub fn is_authorized_for_any(&self, operation: Operation, resource_type: ResourceType) -> bool {
-        self.assert_stated(operation, resource_type);
-        self.judged(|authorizer, image| authorizer.is_authorized_for_any(image, &self.caller, operation, resource_type))
+        self.assert_declared(operation, resource_type);
+        self.run_authorizer(|authorizer, image| {
+            authorizer.is_authorized_for_any(image, &self.caller, operation, resource_type)
+        })
     }
 
     /// The bit field of authorized operations on the cluster. It is 0 for a client that may not
@@ -90,11 +92,11 @@ impl<S: Node> Context<S> {
     }
 
     /// Runs an authorization check. Without an authorizer, allows the operation without loading the image.
-    fn judged(&self, judge: impl FnOnce(&Authorizer, &MetadataImage) -> bool) -> bool {
+    fn run_authorizer(&self, judge: impl FnOnce(&Authorizer, &MetadataImage) -> bool) -> bool {
         !self.authorizer().is_configured() || judge(self.authorizer(), &self.state.metadata().load())
     }
 
-    fn assert_stated(&self, operation: Operation, resource_type: ResourceType) {
+    fn assert_declared(&self, operation: Operation, resource_type: ResourceType) {
         let right = (operation, resource_type);
         debug_assert!(self.permissions.contains(&right), "the API's line in the registry does not state {right:?}");
     }

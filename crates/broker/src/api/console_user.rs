@@ -83,17 +83,17 @@ const PROXY_REQUESTS: &[ApiKey] = &[
 
 /// The client id with which the REST proxy acts for this caller.
 pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
-    naming(PROXY_CLIENT_ID, incarnation, user)
+    impersonating_client_id(PROXY_CLIENT_ID, incarnation, user)
 }
 
-fn naming(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
+fn impersonating_client_id(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
     format!("{client_id};{};{};{}", incarnation.0, user.host(), user.principal)
 }
 
 /// The console's client id, which names the impersonated user if there is one.
 pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> String {
     match user {
-        Some(user) => naming(CLIENT_ID, incarnation, user),
+        Some(user) => impersonating_client_id(CLIENT_ID, incarnation, user),
         None => CLIENT_ID.to_owned(),
     }
 }

@@ -12,7 +12,7 @@ use crate::api::admin::auto_topics;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 /// The minimum time between two log lines about a topic that cannot be created.
-const COMPLAINT_INTERVAL: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the brokers of a new cluster, and for the topic. Some clients do not
 /// ask again.
@@ -64,10 +64,10 @@ pub(crate) async fn create_share_state_topic(ctx: &Context) {
 }
 
 /// Logs which brokers are too old for transactions.
-pub(crate) async fn complain_of_old_brokers(ctx: &Context) {
-    let mut last_complaint = ctx.state.transactions.creation().lock().await;
-    if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
-        *last_complaint = Some(Instant::now());
+pub(crate) async fn warn_about_old_brokers(ctx: &Context) {
+    let mut last_logged = ctx.state.transactions.creation().lock().await;
+    if last_logged.is_none_or(|last| last.elapsed() > LOG_INTERVAL) {
+        *last_logged = Some(Instant::now());
         let old = features::brokers_without(&ctx.state.metadata.load(), features::TRANSACTION_VERSION);
         let old: Vec<String> = old.iter().map(ToString::to_string).collect();
         tracing::warn!(
@@ -90,7 +90,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
     let mut images = ctx.state.metadata.subscribe();
     // Many clients ask concurrently when a cluster starts. The lock lets one request create the topic while the rest
     // wait.
-    let mut last_complaint = creation.lock().await;
+    let mut last_logged = creation.lock().await;
     while !exists(&ctx.state.metadata.load()) {
         // As in KRaft, a broker that is currently down still gets replicas.
         let registered = ctx.state.metadata.load().brokers.len();
@@ -98,9 +98,9 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
         if has_brokers && asked_at.elapsed() < WAIT_TIMEOUT {
             auto_topics::create(&ctx.state, &raftsman_types::Caller::NODE, &[(*name).into()]).await;
         }
-        if !exists(&ctx.state.metadata.load()) && (last_complaint.is_some() || asked_at.elapsed() >= WAIT_TIMEOUT) {
-            if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
-                *last_complaint = Some(Instant::now());
+        if !exists(&ctx.state.metadata.load()) && (last_logged.is_some() || asked_at.elapsed() >= WAIT_TIMEOUT) {
+            if last_logged.is_none_or(|last| last.elapsed() > LOG_INTERVAL) {
+                *last_logged = Some(Instant::now());
                 let why = match has_brokers {
                     true => "could not be created".to_owned(),
                     false => format!(

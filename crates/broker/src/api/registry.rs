@@ -287,15 +287,15 @@ impl Call {
     ) -> Result<Reply, CloseReason> {
         let began = Instant::now();
         let for_bytes = if key == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
-        let (responded, for_time) = quotas.charge_time(handling).await;
-        let HandlerResponse { response, throttle, memory } = responded?;
-        metrics.responded(key, began.elapsed(), response.as_deref());
-        let for_mutations = quotas.told_by_controller(response.as_deref().map_or(0, AnyMessage::throttle_ms));
+        let (outcome, for_time) = quotas.charge_time(handling).await;
+        let HandlerResponse { response, throttle, memory } = outcome?;
+        metrics.record_request(key, began.elapsed(), response.as_deref());
+        let for_mutations = quotas.record_controller_throttle(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
         let throttle = pause.min(MAX_MUTE);
         let Some(mut response) = response else { return Ok(Reply { frame: None, throttle, memory }) };
         response.set_throttle_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
-        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(key, &*response))?), throttle, memory })
+        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.encode_frame(key, &*response))?), throttle, memory })
     }
 
     /// Serves a request if its caller has this permission on the resource that it names.
@@ -322,7 +322,7 @@ impl Call {
         std::mem::replace(&mut self.body, Reader::new(Bytes::new()))
     }
 
-    pub(super) fn respond(&self, key: ApiKey, response: &dyn AnyMessage) -> Result<Frame, CloseReason> {
+    pub(super) fn encode_frame(&self, key: ApiKey, response: &dyn AnyMessage) -> Result<Frame, CloseReason> {
         contain("encoding a response", || encode_response(key, self.version, self.correlation_id, response))?.map_err(
             |e| CloseReason::because(format!("the {key} response cannot be encoded in version {}: {e}", self.version)),
         )

@@ -35,6 +35,6 @@ pub(super) fn reject(key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseRe
         ..Default::default()
     });
     let response = MetadataResponse { topics: topics.collect(), controller_id: -1, ..Default::default() };
-    let frame = call.respond(ApiKey::Metadata, &response)?;
+    let frame = call.encode_frame(ApiKey::Metadata, &response)?;
     Ok(Dispatched { response: Box::pin(async move { Ok(frame.into()) }), overlaps: false })
 }

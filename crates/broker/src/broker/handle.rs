@@ -14,7 +14,7 @@ use crate::api::BrokerState;
 use crate::config::NetworkConfig;
 
 /// How long a controlled shutdown waits for the other brokers, as in Kafka.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a controlled shutdown continues without a controller, which may be stopping too.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
@@ -141,7 +141,7 @@ impl BrokerHandle {
     pub async fn shutdown(mut self, controlled: bool) -> bool {
         self.state.broker_status.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
-            self.hand_over().await;
+            self.run_controlled_shutdown().await;
         }
         let Some(parts) = self.parts.take() else { return false };
         let mut stopping = tokio::task::spawn_blocking(move || parts.stop());
@@ -164,14 +164,14 @@ impl BrokerHandle {
 
     /// Waits until the controller has moved this broker's leaderships, or there is no point in
     /// waiting longer.
-    async fn hand_over(&self) {
+    async fn run_controlled_shutdown(&self) {
         if self.state.broker_status.epoch() == BrokerEpoch::NONE {
             return;
         }
         // With acks=1 the next leaders may not have the last records yet.
         let replicas = &self.state.replicas;
         let until = Instant::now() + COMMIT_TIMEOUT;
-        join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
+        join_all(replicas.partitions().into_iter().map(|at| replicas.wait_for_acked_commit(at, until))).await;
         // The controller records the log directories' generations at shutdown. The timeout keeps a stalled disk from
         // delaying the shutdown.
         let replicas = replicas.clone();
@@ -184,7 +184,7 @@ impl BrokerHandle {
         let done = statuses.wait_for(|status| status.may_shut_down || status.failure.is_some());
         tokio::select! {
             _ = done => {}
-            () = tokio::time::sleep(HANDOVER_TIMEOUT) => {
+            () = tokio::time::sleep(CONTROLLED_SHUTDOWN_TIMEOUT) => {
                 tracing::warn!("controlled shutdown timed out before all leaderships were moved: shutting down anyway");
             }
             () = self.out_of_contact() => {

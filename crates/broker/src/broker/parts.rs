@@ -8,7 +8,7 @@ use tokio::runtime::Runtime;
 use crate::api::BrokerState;
 
 /// How long to wait for tasks that keep running when their runtime shuts down.
-const LAST_TASKS: Duration = Duration::from_secs(1);
+const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// All running parts of a broker.
 pub(super) struct Parts {
@@ -29,7 +29,7 @@ impl Parts {
         self.opening.abort();
         self.threads.stop();
         // This ends the session and the metadata stream, and then the publisher.
-        self.lifecycle.shutdown_timeout(LAST_TASKS);
+        self.lifecycle.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         if self.publisher.join().is_err() {
             tracing::error!("the metadata publisher thread panicked");
         }
@@ -40,7 +40,7 @@ impl Parts {
         self.state.transactions.shutdown();
         self.state.coordinator.shutdown();
         let clean = self.state.replicas.shutdown();
-        self.background.shutdown_timeout(LAST_TASKS);
+        self.background.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         clean
     }
 }

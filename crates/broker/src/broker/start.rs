@@ -123,17 +123,17 @@ pub(super) fn start(
         requests: RequestMetrics::default(),
     });
     let threads = Arc::new(NetworkThreads::start(config.network.clone(), Arc::new(Registry::new(state.clone())))?);
-    let (wants_shutdown, wishes) = watch::channel(false);
+    let (wants_shutdown, shutdown_requests) = watch::channel(false);
     let (set_ready, ready) = watch::channel(false);
     let (addresses, acceptors) = {
         let _context = lifecycle.enter();
         acceptors(&state, listeners, &threads)?
     };
     let publisher = follow_metadata(&state, &lifecycle)?;
-    join_cluster(&state, &lifecycle, wishes);
+    join_cluster(&state, &lifecycle, shutdown_requests);
     background.spawn(state.links.clone().run());
     let stuck_writes = state.replicas.stuck_writes();
-    lifecycle.spawn(boxed(free_clients_of_stuck_writes(stuck_writes, state.metadata.clone(), threads.clone())));
+    lifecycle.spawn(boxed(replace_stuck_network_threads(stuck_writes, state.metadata.clone(), threads.clone())));
     let opening =
         lifecycle.spawn(boxed(accept_when_admitted(acceptors, state.broker_status.status_changes(), set_ready)));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };
@@ -275,7 +275,7 @@ const THREAD_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Replaces network threads that are stuck in a write. The metadata publisher may be blocked on the
 /// same replica. It is bypassed, so that leader changes and revoked ACLs still take effect.
-async fn free_clients_of_stuck_writes(
+async fn replace_stuck_network_threads(
     mut stuck_writes: watch::Receiver<bool>,
     metadata: MetadataCache,
     threads: Arc<NetworkThreads>,
@@ -354,16 +354,16 @@ fn registration(state: &BrokerState) -> Registration {
 struct Replicas(Arc<BrokerState>);
 
 impl SessionObserver for Replicas {
-    fn registered(&self, epoch: BrokerEpoch) {
-        self.0.replicas.registered(epoch);
+    fn on_registered(&self, epoch: BrokerEpoch) {
+        self.0.replicas.on_registered(epoch);
     }
 
-    fn controller_heard(&self, sent: std::time::Instant, response: &HeartbeatOutcome) {
-        self.0.replicas.controller_heard(sent, response);
+    fn on_controller_response(&self, sent: std::time::Instant, response: &HeartbeatOutcome) {
+        self.0.replicas.on_controller_response(sent, response);
     }
 
-    fn deposed(&self) {
-        self.0.replicas.deposed();
+    fn on_deposed(&self) {
+        self.0.replicas.on_deposed();
     }
 
     fn wants_fence(&self) -> bool {

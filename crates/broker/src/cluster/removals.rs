@@ -13,7 +13,7 @@ use super::{ControllerClient, MetadataCache};
 const DISK_INTERVAL: Duration = Duration::from_millis(250);
 const BUCKET_INTERVAL: Duration = Duration::from_secs(2);
 /// The maximum number of replicas in one report.
-const REPLICAS_AT_ONCE: usize = 10_000;
+const MAX_REPLICAS_PER_REPORT: usize = 10_000;
 
 /// Reports removals until the metadata channel closes. Sleeps while there are no deleted or undeleted topics.
 pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &ControllerClient, cache: &MetadataCache) {
@@ -21,7 +21,7 @@ pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &Cont
         let mut images = cache.subscribe();
         let may_lose = |image: &MetadataImage| !image.deleted_topics.is_empty() || !image.undeleted.is_empty();
         while images.wait_for(|image| may_lose(image)).await.is_ok() {
-            let lost = replicas.lost_replicas().into_iter().take(REPLICAS_AT_ONCE);
+            let lost = replicas.lost_replicas().into_iter().take(MAX_REPLICAS_PER_REPORT);
             let lost = lost.map(|(at, epoch)| LostReplica { at: Some(at.into()), partition_epoch: epoch.0 });
             report(controller, ReportRemovalsRequest { lost: lost.collect(), ..Default::default() }).await;
             tokio::time::sleep(DISK_INTERVAL).await;

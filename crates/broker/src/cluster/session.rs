@@ -27,11 +27,11 @@ const SLOW_RETRY: Duration = Duration::from_millis(500);
 /// The part of the broker that depends on the session: its replicas.
 pub(crate) trait SessionObserver: Send + Sync {
     /// This broker has a new epoch.
-    fn registered(&self, epoch: BrokerEpoch);
+    fn on_registered(&self, epoch: BrokerEpoch);
     /// The active controller responded to a heartbeat that was sent at `sent`.
-    fn controller_heard(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
+    fn on_controller_response(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
     /// The active controller no longer knows this broker's registration. The broker is about to register again.
-    fn deposed(&self);
+    fn on_deposed(&self);
     /// Whether this broker asks to be fenced, because a disk has stalled.
     fn wants_fence(&self) -> bool;
     /// The duration of the longest flush since the last call, among flushes that can delay acknowledgements.
@@ -87,7 +87,7 @@ enum StreamEnd {
     /// The controller does not know this registration (any more).
     RegisterAgain,
     /// The metadata relies on replicas that this broker does not have.
-    Misses,
+    ReplicasMissing,
     Broken(AttemptError),
 }
 
@@ -104,7 +104,7 @@ impl Session {
     }
 
     async fn register(&mut self) -> Result<(), String> {
-        let mut said = None;
+        let mut last_logged = None;
         let mut rejections = DuplicateRejections::default();
         loop {
             let missing = self.observer.missing();
@@ -116,8 +116,8 @@ impl Session {
                     match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
                         ErrorCode::None => {
                             let epoch = BrokerEpoch(reply.broker_epoch);
-                            self.broker_status.registered(&reply.cluster_id, epoch);
-                            self.tell_registered(epoch).await;
+                            self.broker_status.on_registered(&reply.cluster_id, epoch);
+                            self.notify_registered(epoch).await;
                             tracing::debug!(broker = %self.broker_status.node_id, %epoch, "registered");
                             return Ok(());
                         }
@@ -137,18 +137,18 @@ impl Session {
                     }
                 }
             };
-            if said.as_ref() != Some(&trouble) {
+            if last_logged.as_ref() != Some(&trouble) {
                 tracing::warn!(broker = %self.broker_status.node_id, "not registered yet: {trouble}");
-                said = Some(trouble);
+                last_logged = Some(trouble);
             }
             tokio::time::sleep(wait).await;
         }
     }
 
     /// Passes the new epoch to the observer on another thread, because replicas may have to open many files.
-    async fn tell_registered(&self, epoch: BrokerEpoch) {
+    async fn notify_registered(&self, epoch: BrokerEpoch) {
         let observer = self.observer.clone();
-        if let Err(error) = tokio::task::spawn_blocking(move || observer.registered(epoch)).await {
+        if let Err(error) = tokio::task::spawn_blocking(move || observer.on_registered(epoch)).await {
             tracing::error!("a component of this broker failed to apply the new broker epoch: {error}");
         }
     }
@@ -169,7 +169,7 @@ impl Session {
                     self.broker_status.set_unfenced(false);
                     return;
                 }
-                StreamEnd::Misses => {
+                StreamEnd::ReplicasMissing => {
                     self.broker_status.set_unfenced(false);
                     // The backoff avoids a busy loop, because an older controller just returns the existing
                     // registration.
@@ -178,7 +178,7 @@ impl Session {
                 }
                 StreamEnd::Broken(error) => {
                     tracing::debug!("the session stream ended: {error:?}");
-                    controllers.failed(Purpose::Session, &address, &error, &mut search);
+                    controllers.on_failure(Purpose::Session, &address, &error, &mut search);
                     if matches!(error, AttemptError::Denied(_)) {
                         tokio::time::sleep(SLOW_RETRY).await;
                     }
@@ -206,11 +206,11 @@ impl Session {
             Ok(Err(status)) => return StreamEnd::Broken(classify(address, &status)),
             Err(_) => return StreamEnd::Broken(AttemptError::Unknown(format!("{address}: the request timed out"))),
         };
-        self.beat(address, stream, replies).await
+        self.run_heartbeats(address, stream, replies).await
     }
 
     /// Sends heartbeats at regular intervals, and immediately after relevant changes.
-    async fn beat(
+    async fn run_heartbeats(
         &mut self,
         address: &str,
         mut stream: Heartbeats,
@@ -233,7 +233,7 @@ impl Session {
                         Err(status) => return StreamEnd::Broken(classify(address, &status)),
                     };
                     last_reply = Instant::now();
-                    if let Err(end) = self.responded(address, reply, &mut stream) {
+                    if let Err(end) = self.on_response(address, reply, &mut stream) {
                         return end;
                     }
                     if !self.observer.has_log_reports() {
@@ -269,25 +269,30 @@ impl Session {
         }
     }
 
-    fn responded(&self, address: &str, reply: BrokerHeartbeatReply, stream: &mut Heartbeats) -> Result<(), StreamEnd> {
+    fn on_response(
+        &self,
+        address: &str,
+        reply: BrokerHeartbeatReply,
+        stream: &mut Heartbeats,
+    ) -> Result<(), StreamEnd> {
         let sent = stream.pending.pop_front();
         match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
             ErrorCode::None => {}
             ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered => {
-                self.observer.deposed();
+                self.observer.on_deposed();
                 return Err(StreamEnd::RegisterAgain);
             }
             code => return Err(broken(address, &format!("a heartbeat failed with {code}"))),
         }
-        self.client.controllers().responded(address);
-        self.client.controllers().has_committed(reply.metadata_version);
+        self.client.controllers().on_response(address);
+        self.client.controllers().record_committed_version(reply.metadata_version);
         let response = HeartbeatOutcome {
             fenced: reply.fenced,
             metadata_version: reply.metadata_version,
             unclean_leader_election: reply.unclean_leader_election,
         };
         if let Some(sent) = sent {
-            self.observer.controller_heard(sent.into_std(), &response);
+            self.observer.on_controller_response(sent.into_std(), &response);
         }
         self.broker_status.set_unfenced(!reply.fenced);
         if reply.may_shut_down {
@@ -306,7 +311,7 @@ impl Session {
     ) -> Result<(), StreamEnd> {
         let heartbeat = self.heartbeat(scheduling_delay);
         if self.observer.has_missing() {
-            return Err(StreamEnd::Misses);
+            return Err(StreamEnd::ReplicasMissing);
         }
         stream.send(heartbeat, address).map_err(StreamEnd::Broken)
     }

@@ -83,7 +83,7 @@ impl BrokerStatus {
     }
 
     /// Records a successful registration. The cluster id is set once and never changes.
-    pub(crate) fn registered(&self, cluster_id: &str, epoch: BrokerEpoch) {
+    pub(crate) fn on_registered(&self, cluster_id: &str, epoch: BrokerEpoch) {
         self.cluster_id.get_or_init(|| cluster_id.into());
         self.change(|status| status.epoch = epoch);
     }

@@ -86,7 +86,7 @@ impl MetadataWatch {
                 }
                 WatchError::Attempt(error) => {
                     tracing::debug!("the metadata stream ended: {error:?}");
-                    self.controllers.failed(Purpose::Watch, &address, &error, &mut search);
+                    self.controllers.on_failure(Purpose::Watch, &address, &error, &mut search);
                 }
                 WatchError::Outdated => {
                     tracing::info!("metadata no longer comes from the controller at {address}, because {error}");
@@ -95,7 +95,7 @@ impl MetadataWatch {
                 error => {
                     tracing::warn!(controller = address, "the metadata stream was closed: {error}");
                     let again = AttemptError::Unknown(error.to_string());
-                    self.controllers.failed(Purpose::Watch, &address, &again, &mut search);
+                    self.controllers.on_failure(Purpose::Watch, &address, &again, &mut search);
                 }
             }
         }

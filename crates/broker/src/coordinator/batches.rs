@@ -76,7 +76,7 @@ pub(super) fn encode<R: Record>(
     if batches.len() == 1 {
         return Ok(batches);
     }
-    if let Some(whole) = compressed(&encoded, transaction, now).filter(|whole| whole.len() <= limits.batch) {
+    if let Some(whole) = compress(&encoded, transaction, now).filter(|whole| whole.len() <= limits.batch) {
         return Ok(vec![whole]);
     }
     let per_append = limits.append / limits.batch;
@@ -84,7 +84,7 @@ pub(super) fn encode<R: Record>(
 }
 
 /// Encodes the records as one compressed batch. `None` if they exceed the readers' decompression limit.
-fn compressed(
+fn compress(
     records: &[(Bytes, Option<Bytes>)],
     transaction: Option<TransactionalProducer>,
     now: WallTime,

@@ -89,7 +89,7 @@ impl CoordinatorLog for ReplicaManager {
     ) -> BoxFuture<'static, Result<(), AppendError>> {
         let replicas = self.clone();
         let deadline = Instant::now() + timeout;
-        async move { replicas.committed(at, leader_epoch, last_offset, deadline).await }.boxed()
+        async move { replicas.await_commit(at, leader_epoch, last_offset, deadline).await }.boxed()
     }
 
     fn read(

@@ -58,7 +58,7 @@ impl CoordinatorService {
         for response in asked {
             let response = match response {
                 Ok(response) => response,
-                Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
+                Err(receiver) => self.runtime.await_response(self.timeout(&Request::ListGroups), receiver).await,
             };
             // A shard that is moving or loading is skipped. A later call or its new coordinator counts its groups.
             let Ok(Reply::ListGroups(Ok(groups))) = response else { continue };

@@ -22,17 +22,17 @@ use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, moves};
 
 /// How many partitions are loaded at a time.
-const LOADS_AT_A_TIME: usize = 2;
+const MAX_CONCURRENT_LOADS: usize = 2;
 /// How long requests wait for a partition that is being created, or has no leader.
-const CREATION: Duration = Duration::from_secs(2);
+const CREATION_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits in case its client has learned of this broker's election before the
 /// broker itself.
-const ELECTION: Duration = Duration::from_millis(50);
+const ELECTION_WAIT: Duration = Duration::from_millis(50);
 
 /// The error for requests whose driver was dropped without responding, which only happens at shutdown.
-pub(super) const PENDING: ErrorCode = ErrorCode::NotCoordinator;
+pub(super) const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
 /// The error for requests that timed out. Their writes may still be committed, and they are safe to retry.
-pub(super) const LATE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
+pub(super) const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
 /// Performs a state machine's call, and returns a result even if the other broker is unreachable. The epoch is the
 /// leader epoch of the shard's partition.
@@ -85,7 +85,7 @@ impl<M: Machine> Runtime<M> {
             timer: Timer::new(),
             stopped: Notify::new(),
             shards_changed: Notify::new(),
-            loads: Semaphore::new(LOADS_AT_A_TIME),
+            loads: Semaphore::new(MAX_CONCURRENT_LOADS),
             message_max_bytes: config.message_max_bytes,
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
             incidents: Mutex::default(),
@@ -114,13 +114,13 @@ impl<M: Machine> Runtime<M> {
         // ACLs decide which topics a member's pattern matches, and which it may have created.
         if changes_topics(delta) || before.acls != image.acls || before.features != image.features {
             for driver in self.drivers() {
-                driver.topics_changed(image);
+                driver.on_topics_changed(image);
             }
         }
         let deleted = deleted_topics(delta, image);
         if !deleted.is_empty() {
             for driver in self.drivers() {
-                driver.topics_deleted(&deleted);
+                driver.on_topics_deleted(&deleted);
             }
         }
     }
@@ -143,8 +143,8 @@ impl<M: Machine> Runtime<M> {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
             Ok(driver) if self.log.is_serving(driver.at, driver.leader_epoch) => None,
-            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION.min(self.response_timeout)),
-            _ => Some(ELECTION),
+            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION_WAIT.min(self.response_timeout)),
+            _ => Some(ELECTION_WAIT),
         })
         .await;
     }
@@ -204,12 +204,12 @@ impl<M: Machine> Runtime<M> {
         }
         match driver.ask(request_context, request) {
             Ok(response) => response,
-            Err(receiver) => self.received(timeout, receiver).await,
+            Err(receiver) => self.await_response(timeout, receiver).await,
         }
     }
 
     /// Waits for a response, indefinitely if `timeout` is `None`.
-    pub async fn received(
+    pub async fn await_response(
         &self,
         timeout: Option<Duration>,
         receiver: oneshot::Receiver<ShardReply<M>>,
@@ -220,8 +220,8 @@ impl<M: Machine> Runtime<M> {
         };
         match received {
             Ok(Ok(response)) => response,
-            Ok(Err(_)) => Err(PENDING),
-            Err(_) => Err(LATE),
+            Ok(Err(_)) => Err(SHUTDOWN_ERROR),
+            Err(_) => Err(TIMEOUT_ERROR),
         }
     }
 
@@ -241,7 +241,7 @@ impl<M: Machine> Runtime<M> {
             let offset = driver.end_transaction(marker)?;
             Ok(self.log.committed(at, driver.leader_epoch, offset, self.response_timeout))
         });
-        async move { written?.await.map_err(|_| LATE) }
+        async move { written?.await.map_err(|_| TIMEOUT_ERROR) }
     }
 
     /// Rejects all waiting requests and stops the tasks.

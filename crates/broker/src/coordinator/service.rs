@@ -101,7 +101,7 @@ impl CoordinatorService {
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
-        self.responded(request_context, request, self.put(request_context, request, None)).await
+        self.response_or_rejection(request_context, request, self.put(request_context, request, None)).await
     }
 
     /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
@@ -123,7 +123,8 @@ impl CoordinatorService {
         verification: &Verification,
     ) -> Reply {
         self.prove_leadership(request).await;
-        self.responded(request_context, request, self.put(request_context, request, Some(verification))).await
+        self.response_or_rejection(request_context, request, self.put(request_context, request, Some(verification)))
+            .await
     }
 
     /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
@@ -142,7 +143,7 @@ impl CoordinatorService {
         }
     }
 
-    async fn responded(
+    async fn response_or_rejection(
         &self,
         request_context: &RequestContext,
         request: &Request,
@@ -150,7 +151,7 @@ impl CoordinatorService {
     ) -> Reply {
         let response = match response {
             Ok(response) => response,
-            Err(receiver) => self.runtime.received(self.timeout(request), receiver).await,
+            Err(receiver) => self.runtime.await_response(self.timeout(request), receiver).await,
         };
         response.unwrap_or_else(|error| request.rejection(request_context.version, error))
     }
@@ -179,7 +180,7 @@ impl CoordinatorService {
         for driver in self.runtime.drivers() {
             let response = match driver.ask(request_context, &Request::ListGroups) {
                 Ok(response) => response,
-                Err(receiver) => self.runtime.received(self.timeout(&Request::ListGroups), receiver).await,
+                Err(receiver) => self.runtime.await_response(self.timeout(&Request::ListGroups), receiver).await,
             };
             match response {
                 Ok(Reply::ListGroups(Ok(listed))) => groups.extend(listed),

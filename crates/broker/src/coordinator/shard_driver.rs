@@ -163,7 +163,7 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Notifies an active shard of deleted topics. A loading shard checks for them on activation.
-    pub fn topics_deleted(self: &Arc<Self>, topics: &[DeletedTopic]) {
+    pub fn on_topics_deleted(self: &Arc<Self>, topics: &[DeletedTopic]) {
         let mut inner = self.inner.lock();
         if matches!(inner.phase, Phase::Active(_)) {
             self.step(&mut inner, Event::TopicsDeleted(topics));
@@ -172,7 +172,7 @@ impl<M: Machine> ShardDriver<M> {
 
     /// Notifies an active shard of changed topics, replicas, brokers, ACLs, or group or broker configs. A loading shard
     /// gets the metadata on activation.
-    pub fn topics_changed(self: &Arc<Self>, image: &Arc<MetadataImage>) {
+    pub fn on_topics_changed(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut inner = self.inner.lock();
         if matches!(inner.phase, Phase::Active(_)) {
             self.step(&mut inner, Event::TopicsChanged(image));
@@ -180,7 +180,7 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Passes the result of a call to the shard. The result is dropped if the shard was reloaded since the call.
-    pub fn responded(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
+    pub fn on_call_result(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
             self.step(&mut inner, Event::CallResult(response));
@@ -208,7 +208,7 @@ impl<M: Machine> ShardDriver<M> {
             Err(error @ (AppendError::InvalidProducerEpoch(_) | AppendError::Invalid { .. })) => {
                 Err(error.error_code())
             }
-            Err(error) => match self.not_appended(&error, &[], false) {
+            Err(error) => match self.handle_append_error(&error, &[], false) {
                 Written::Nothing(error) => Err(error),
                 Written::All(_) | Written::Unknown => {
                     self.reload(&mut inner, ErrorCode::CoordinatorNotAvailable);
@@ -259,12 +259,12 @@ impl<M: Machine> ShardDriver<M> {
     fn step(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, event: Event<'_, M>) {
         let now = self.runtime.now();
         let effects = inner.step(&self.runtime, now, event);
-        self.carry_out(inner, now, effects);
+        self.apply_effects(inner, now, effects);
         self.runtime.timer.expect(inner.next_deadline());
     }
 
     /// Carries out effects and the effects that follow from them.
-    fn carry_out(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, now: Now, effects: Vec<Effect<M>>) {
+    fn apply_effects(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, now: Now, effects: Vec<Effect<M>>) {
         let mut effects = std::collections::VecDeque::from(effects);
         while let Some(effect) = effects.pop_front() {
             match effect {
@@ -304,7 +304,7 @@ impl<M: Machine> ShardDriver<M> {
         for batch in appends {
             match self.runtime.log.append(self.at, self.leader_epoch, batch) {
                 Ok(appended) => last_offset = Some(appended.last_offset),
-                Err(error) => return self.not_appended(&error, records, last_offset.is_some()),
+                Err(error) => return self.handle_append_error(&error, records, last_offset.is_some()),
             }
         }
         last_offset.map_or(Written::Unknown, Written::All)
@@ -316,7 +316,7 @@ impl<M: Machine> ShardDriver<M> {
         self.runtime.report(Line::warning("rejected writes of a coordinator", text));
     }
 
-    fn not_appended(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {
+    fn handle_append_error(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {
         self.report_rejection(records, error);
         match error {
             _ if is_partial => Written::Unknown,
@@ -370,7 +370,7 @@ impl<M: Machine> ShardDriver<M> {
         while let Some(newest) = self.next_uncommitted() {
             let log = &self.runtime.log;
             let outcome = log.committed(self.at, self.leader_epoch, newest.last_offset, COMMIT_WAIT).await;
-            if let Some(pause) = self.commit_ended(newest, outcome) {
+            if let Some(pause) = self.handle_commit_result(newest, outcome) {
                 tokio::time::sleep(pause).await;
             }
         }
@@ -386,12 +386,16 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Handles the outcome of a wait for a commit. Returns the backoff before the next wait, if any.
-    pub fn commit_ended(self: &Arc<Self>, newest: Uncommitted, outcome: Result<(), AppendError>) -> Option<Duration> {
+    pub fn handle_commit_result(
+        self: &Arc<Self>,
+        newest: Uncommitted,
+        outcome: Result<(), AppendError>,
+    ) -> Option<Duration> {
         match outcome {
             Ok(()) => self.committed(newest),
             Err(AppendError::TimedOut | AppendError::NotEnoughReplicasAfterAppend) => {
                 // The write is in this leader's log and may still be committed. Requests have their own timeouts.
-                self.not_committed_yet(newest);
+                self.requeue_uncommitted(newest);
                 return Some(COMMIT_RETRY);
             }
             Err(error) => {
@@ -401,7 +405,7 @@ impl<M: Machine> ShardDriver<M> {
                     self.at.partition
                 );
                 self.runtime.report(Line::warning("uncommitted writes of a coordinator", text));
-                self.never_committed(newest);
+                self.on_commit_failed(newest);
             }
         }
         None
@@ -414,14 +418,14 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    fn not_committed_yet(&self, newest: Uncommitted) {
+    fn requeue_uncommitted(&self, newest: Uncommitted) {
         let mut inner = self.inner.lock();
         if inner.incarnation == newest.incarnation && inner.uncommitted.is_none() {
             inner.uncommitted = Some(newest);
         }
     }
 
-    fn never_committed(self: &Arc<Self>, newest: Uncommitted) {
+    fn on_commit_failed(self: &Arc<Self>, newest: Uncommitted) {
         let mut inner = self.inner.lock();
         if inner.incarnation == newest.incarnation {
             self.reload(&mut inner, ErrorCode::NotCoordinator);

@@ -18,7 +18,7 @@ use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
 /// The backoff between requests to a coordinator. A metadata update ends the backoff early.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 /// How many partitions of a group are initialized at a time.
 const MAX_INITIALIZING: usize = 256;
 
@@ -77,7 +77,7 @@ impl ShareStateService {
                 Err(error) if is_temporary(error) && asked_at.elapsed() < max_wait => {}
                 _ => return response,
             }
-            let _ = tokio::time::timeout(PAUSE, images.changed()).await;
+            let _ = tokio::time::timeout(RETRY_BACKOFF, images.changed()).await;
         }
     }
 

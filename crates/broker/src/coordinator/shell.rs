@@ -66,7 +66,7 @@ impl<M: Machine> Shell<M> {
         match self {
             Shell::Running(tokio, dial) => {
                 let response = dial(driver.leader_epoch, call);
-                drop(tokio.spawn(boxed(async move { driver.responded(incarnation, response.await) })));
+                drop(tokio.spawn(boxed(async move { driver.on_call_result(incarnation, response.await) })));
             }
             Shell::Stepped(work) => work.lock().calls.push(OpenCall { driver, incarnation, call }),
         }

@@ -7,7 +7,7 @@
 //! | [`load`](SteppedCoordinator::load) | reads logs |
 //! | [`take_up_commits`](SteppedCoordinator::take_up_commits) | waits for commits |
 //! | [`tick`](SteppedCoordinator::tick) | keeps time |
-//! | [`take_calls`](SteppedCoordinator::take_calls), [`responded`](SteppedCoordinator::responded) | asks other brokers |
+//! | [`take_calls`](SteppedCoordinator::take_calls), [`on_call_result`](SteppedCoordinator::on_call_result) | asks other brokers |
 //! | [`PendingRequest::poll`] | waits for a response |
 
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use rand::rngs::StdRng;
 use tokio::sync::oneshot;
 
 use super::loader::{LoadRange, RETRY};
-use super::runtime::{LATE, PENDING, Runtime, RuntimeConfig};
+use super::runtime::{Runtime, RuntimeConfig, SHUTDOWN_ERROR, TIMEOUT_ERROR};
 use super::shard_driver::{ShardDriver, ShardReply, Uncommitted};
 pub use super::share_state::is_temporary;
 use super::shell::{OpenCall, Shell};
@@ -127,7 +127,7 @@ impl SteppedGroups {
         let service = self.service();
         let timeout = service.timeout(&request);
         let response = service.put(request_context, &request, verification);
-        self.question(request_context, request, groups::Request::rejection, response, timeout)
+        self.track_request(request_context, request, groups::Request::rejection, response, timeout)
     }
 
     /// Appends a transaction marker to a partition of `__consumer_offsets`. Returns a wait for the marker's commit.
@@ -143,7 +143,7 @@ impl SteppedGroups {
         let driver = self.runtime.driver_at(at)?;
         let offset = driver.end_transaction(marker);
         self.collect();
-        replicas.wait_for_commit(at, driver.leader_epoch, offset?).map_err(|_| LATE)
+        replicas.wait_for_commit(at, driver.leader_epoch, offset?).map_err(|_| TIMEOUT_ERROR)
     }
 
     fn service(&self) -> CoordinatorService {
@@ -174,7 +174,7 @@ impl SteppedTransactions {
             Err(error) => Ok(Err(error)),
         };
         let timeout = Some(self.runtime.response_timeout());
-        self.question(request_context, request, |request, _, error| request.rejection(error), response, timeout)
+        self.track_request(request_context, request, |request, _, error| request.rejection(error), response, timeout)
     }
 }
 
@@ -200,7 +200,7 @@ impl SteppedShareStates {
             Err(error) => Ok(Err(error)),
         };
         let timeout = Some(self.runtime.response_timeout());
-        self.question(request_context, request, |_, _, error| Err(error), response, timeout)
+        self.track_request(request_context, request, |_, _, error| Err(error), response, timeout)
     }
 }
 
@@ -227,7 +227,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         self.collect();
     }
 
-    fn question(
+    fn track_request(
         &mut self,
         request_context: &RequestContext,
         request: M::Request,
@@ -252,8 +252,8 @@ impl<M: Machine> SteppedCoordinator<M> {
     }
 
     /// Passes the result of a call to the shard that made the call.
-    pub fn responded(&mut self, call: PendingCall<M>, response: M::CallResult) {
-        call.0.driver.responded(call.0.incarnation, response);
+    pub fn on_call_result(&mut self, call: PendingCall<M>, response: M::CallResult) {
+        call.0.driver.on_call_result(call.0.incarnation, response);
         self.collect();
     }
 
@@ -380,14 +380,14 @@ impl<M: Machine> Commit<M> {
                         let epoch = self.driver.leader_epoch;
                         match replicas.wait_for_commit(at, epoch, newest.last_offset) {
                             Ok(wait) => CommitStage::Waits(newest, wait),
-                            Err(error) => self.ended(newest, Err(error), now),
+                            Err(error) => self.on_commit_result(newest, Err(error), now),
                         }
                     }
                 },
                 CommitStage::Waits(newest, mut wait) => match wait.state() {
                     CommitState::Waiting => CommitStage::Waits(newest, wait),
-                    CommitState::Committed => self.ended(newest, Ok(()), now),
-                    CommitState::Failed(error) => self.ended(newest, Err(error), now),
+                    CommitState::Committed => self.on_commit_result(newest, Ok(()), now),
+                    CommitState::Failed(error) => self.on_commit_result(newest, Err(error), now),
                 },
                 CommitStage::Ended => CommitStage::Ended,
             };
@@ -398,13 +398,13 @@ impl<M: Machine> Commit<M> {
         }
     }
 
-    fn ended(
+    fn on_commit_result(
         &self,
         newest: Uncommitted,
         outcome: Result<(), raftsman_replica::AppendError>,
         now: MonotonicTime,
     ) -> CommitStage {
-        let pause = self.driver.commit_ended(newest, outcome);
+        let pause = self.driver.handle_commit_result(newest, outcome);
         pause.map_or(CommitStage::Begins, |pause| CommitStage::Pauses(now + pause))
     }
 }
@@ -416,8 +416,10 @@ impl<M: Machine> PendingRequest<M> {
             Ok(response) => response.take()?,
             Err(receiver) => match receiver.try_recv() {
                 Ok(response) => response,
-                Err(oneshot::error::TryRecvError::Closed) => Err(PENDING),
-                Err(oneshot::error::TryRecvError::Empty) if self.gives_up_at.is_some_and(|at| now >= at) => Err(LATE),
+                Err(oneshot::error::TryRecvError::Closed) => Err(SHUTDOWN_ERROR),
+                Err(oneshot::error::TryRecvError::Empty) if self.gives_up_at.is_some_and(|at| now >= at) => {
+                    Err(TIMEOUT_ERROR)
+                }
                 Err(oneshot::error::TryRecvError::Empty) => return None,
             },
         };

@@ -23,12 +23,12 @@ use crate::peers::{Batches, Marker, Peers};
 /// How long a request waits for its shard's response. Clients retry after a timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long Produce and TxnOffsetCommit wait for a coordinator that moves.
-const MOVING: Duration = Duration::from_secs(3);
+const COORDINATOR_MOVE_WAIT: Duration = Duration::from_secs(3);
 /// How long Produce and TxnOffsetCommit wait for the producer's previous transaction to end, including the time that
 /// the coordinator itself waits.
-const ENDING: Duration = Duration::from_secs(1);
+const TRANSACTION_END_WAIT: Duration = Duration::from_secs(1);
 /// The backoff between requests to a coordinator. A metadata update ends the backoff early.
-const PAUSE: Duration = Duration::from_millis(10);
+const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
 /// The transaction coordinator of this broker, and its client for those of other brokers. Cheap to
 /// clone.
@@ -124,12 +124,13 @@ impl TransactionService {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
             let outcomes = self.join_once(&image, &asked).await;
-            let passes = outcomes.iter().filter_map(|(partition, error)| passes_after(&image, partition, *error)).max();
+            let passes =
+                outcomes.iter().filter_map(|(partition, error)| retry_timeout(&image, partition, *error)).max();
             match passes {
                 Some(max_wait) if asked_at.elapsed() < max_wait => {}
                 _ => return outcomes,
             }
-            let _ = tokio::time::timeout(PAUSE, images.changed()).await;
+            let _ = tokio::time::timeout(RETRY_BACKOFF, images.changed()).await;
         }
     }
 
@@ -208,15 +209,15 @@ impl TransactionService {
 }
 
 /// How long a request is retried after this error. `None` if the error is not temporary.
-fn passes_after(image: &MetadataImage, partition: &Partition, error: ErrorCode) -> Option<Duration> {
+fn retry_timeout(image: &MetadataImage, partition: &Partition, error: ErrorCode) -> Option<Duration> {
     match error {
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::CoordinatorLoadInProgress
-        | ErrorCode::NetworkException => Some(MOVING),
+        | ErrorCode::NetworkException => Some(COORDINATOR_MOVE_WAIT),
         // The coordinator's broker has not heard of a new topic yet.
-        ErrorCode::UnknownTopicOrPartition => has_partition(image, partition).then_some(MOVING),
-        ErrorCode::ConcurrentTransactions => Some(ENDING),
+        ErrorCode::UnknownTopicOrPartition => has_partition(image, partition).then_some(COORDINATOR_MOVE_WAIT),
+        ErrorCode::ConcurrentTransactions => Some(TRANSACTION_END_WAIT),
         _ => None,
     }
 }

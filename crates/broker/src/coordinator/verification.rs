@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_marker_voids_the_questions_about_its_producer_asked_before() {
+    fn a_marker_voids_earlier_verifications_of_its_producer() {
         let mut asked = Verifications::default();
         let (first, second, other) =
             (asked.begin(ProducerId(1)), asked.begin(ProducerId(1)), asked.begin(ProducerId(2)));

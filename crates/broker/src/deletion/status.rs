@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use parking_lot::{Mutex, RwLock};
 use raftsman_log::fs::FileSystem;
-use raftsman_metadata::{Ancestry, CLOCK_SKEW_MAX_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
+use raftsman_metadata::{Ancestry, MAX_CLOCK_SKEW_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
 use raftsman_replica::DeletionGuard;
 use raftsman_rpc::controller::{CheckDeletionReply, ClockSkew, StoredPosition};
 use raftsman_rpc::{suspensions_from_pb, suspensions_to_pb};
@@ -80,7 +80,7 @@ impl State {
 }
 
 fn is_near(one: WallTime, other: WallTime) -> bool {
-    one.0.abs_diff(other.0) <= CLOCK_SKEW_MAX_MS
+    one.0.abs_diff(other.0) <= MAX_CLOCK_SKEW_MS
 }
 
 impl DeletionStatus {
@@ -143,7 +143,7 @@ impl DeletionStatus {
     }
 
     /// Raises a suspension, unless one is in effect for a second writer already.
-    pub(super) fn second_writer_found(&self, id: u64, message: &str) {
+    pub(super) fn suspend_for_second_writer(&self, id: u64, message: &str) {
         self.change_suspensions(|suspensions| {
             if !suspensions.has(SuspensionCause::SecondWriter) {
                 suspensions.raise(id, SuspensionCause::SecondWriter, message);

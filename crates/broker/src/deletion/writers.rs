@@ -159,7 +159,7 @@ impl GuardedBucket {
                  it, or this cluster was started from copies of its disks",
                 marker.broker
             );
-            self.status.second_writer_found(marker.id, &message);
+            self.status.suspend_for_second_writer(marker.id, &message);
         }
         let next = WriterMarker { is_contested: !foreign.is_empty(), ..next };
         let is_up_to_date = |own: &mut WriterMarker| {

@@ -14,11 +14,11 @@ use super::Peers;
 
 /// After this time a request is considered slow and no longer blocks the next one, because it may be waiting for the
 /// followers of a single partition.
-const WAIT_TIMEOUT: Duration = Duration::from_millis(10);
+const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_millis(10);
 /// The maximum number of slow requests in flight to one broker.
 const MAX_SLOW: usize = 4;
 /// The maximum number of items in one request.
-const MAX_TOGETHER: usize = 1_000;
+const MAX_BATCH_ITEMS: usize = 1_000;
 /// The maximum number of items queued for one broker. Further items are rejected.
 const MAX_WAITING: usize = 20_000;
 
@@ -85,10 +85,10 @@ impl<I: BatchItem> Batches<I> {
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));
-            let (responses, was_slow) = match tokio::time::timeout(WAIT_TIMEOUT, &mut asked).await {
+            let (responses, was_slow) = match tokio::time::timeout(SLOW_REQUEST_THRESHOLD, &mut asked).await {
                 Ok(responses) => (responses, false),
                 Err(_) => {
-                    self.note(broker, |queue| {
+                    self.update_queue(broker, |queue| {
                         queue.is_asking = false;
                         queue.slow += 1;
                     });
@@ -100,7 +100,7 @@ impl<I: BatchItem> Batches<I> {
                 let _ = sender.send(response);
             }
             if was_slow {
-                self.note(broker, |queue| queue.slow -= 1);
+                self.update_queue(broker, |queue| queue.slow -= 1);
                 return;
             }
         }
@@ -109,13 +109,13 @@ impl<I: BatchItem> Batches<I> {
     fn next(&self, broker: BrokerId) -> Option<Together<I>> {
         let mut queues = self.queues.lock();
         let queue = queues.get_mut(&broker)?;
-        let together = queue.waiting.len().min(MAX_TOGETHER);
+        let together = queue.waiting.len().min(MAX_BATCH_ITEMS);
         queue.is_asking = together > 0;
         queue.is_asking.then(|| queue.waiting.drain(..together).unzip())
     }
 
     /// Updates a queue's in-flight state, and sends the next batch if that is now allowed.
-    fn note(self: &Arc<Self>, broker: BrokerId, change: impl FnOnce(&mut Queue<I>)) {
+    fn update_queue(self: &Arc<Self>, broker: BrokerId, change: impl FnOnce(&mut Queue<I>)) {
         let mut queues = self.queues.lock();
         let queue = queues.entry(broker).or_default();
         change(queue);

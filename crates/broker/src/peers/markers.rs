@@ -38,9 +38,9 @@ impl BatchItem for Marker {
 
     fn ask<'a>(peers: &'a Peers, broker: BrokerId, markers: &'a [Marker]) -> BoxFuture<'a, Vec<Self::Output>> {
         async move {
-            let request = WriteTxnMarkersRequest { markers: markers.iter().map(encoded).collect() };
+            let request = WriteTxnMarkersRequest { markers: markers.iter().map(encode).collect() };
             match peers.ask(broker, &request, VERSION, TIMEOUT).await {
-                Ok(response) => sorted(markers, &response),
+                Ok(response) => results_by_marker(markers, &response),
                 Err(error) => markers.iter().map(|marker| marker.rejection(error.code())).collect(),
             }
         }
@@ -52,7 +52,7 @@ impl BatchItem for Marker {
     }
 }
 
-fn encoded(marker: &Marker) -> WritableTxnMarker {
+fn encode(marker: &Marker) -> WritableTxnMarker {
     let mut topics: BTreeMap<&Str, Vec<i32>> = BTreeMap::new();
     for (topic, partition) in &marker.partitions {
         topics.entry(topic).or_default().push(*partition);
@@ -75,7 +75,7 @@ fn encoded(marker: &Marker) -> WritableTxnMarker {
 }
 
 /// Groups the response's results by marker. A missing partition gets a retriable error.
-fn sorted(markers: &[Marker], response: &WriteTxnMarkersResponse) -> Vec<Vec<(Partition, ErrorCode)>> {
+fn results_by_marker(markers: &[Marker], response: &WriteTxnMarkersResponse) -> Vec<Vec<(Partition, ErrorCode)>> {
     let mut results = HashMap::new();
     for marker in &response.markers {
         for topic in &marker.topics {

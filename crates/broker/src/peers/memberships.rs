@@ -24,7 +24,7 @@ impl BatchItem for AddPartitions {
 
     fn ask<'a>(peers: &'a Peers, broker: BrokerId, asked: &'a [AddPartitions]) -> BoxFuture<'a, Vec<Self::Output>> {
         async move {
-            let transactions = asked.iter().map(encoded).collect();
+            let transactions = asked.iter().map(encode).collect();
             let request = AddPartitionsToTxnRequest { transactions, ..Default::default() };
             match peers.ask(broker, &request, VERSION, TIMEOUT).await {
                 Ok(response) if response.error_code != 0 => {
@@ -33,7 +33,7 @@ impl BatchItem for AddPartitions {
                 }
                 Ok(response) => {
                     let mut results = response.results_by_transaction.into_iter();
-                    asked.iter().map(|asked| respond(asked, results.next())).collect()
+                    asked.iter().map(|asked| partition_results(asked, results.next())).collect()
                 }
                 Err(error) => asked.iter().map(|asked| asked.rejection(error.code())).collect(),
             }
@@ -46,7 +46,7 @@ impl BatchItem for AddPartitions {
     }
 }
 
-fn encoded(asked: &AddPartitions) -> AddPartitionsToTxnTransaction {
+fn encode(asked: &AddPartitions) -> AddPartitionsToTxnTransaction {
     AddPartitionsToTxnTransaction {
         transactional_id: asked.transactional_id.clone(),
         producer_id: asked.producer.id.0,
@@ -73,7 +73,7 @@ fn topics(asked: &AddPartitions) -> Vec<AddPartitionsToTxnTopic> {
 
 /// Extracts one item's error codes. A result that is missing, or has another transactional ID, yields a retriable
 /// error.
-fn respond(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
+fn partition_results(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
     let result = result.filter(|result| result.transactional_id == asked.transactional_id);
     let topics = result.into_iter().flat_map(|result| result.topic_results);
     let found: BTreeMap<Partition, ErrorCode> = topics

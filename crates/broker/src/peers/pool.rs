@@ -68,12 +68,12 @@ impl Peers {
             }
             _ = fenced => Err(PeerError::Absent(broker)),
         };
-        self.note(broker, response.as_ref().err());
+        self.log_reachability(broker, response.as_ref().err());
         response
     }
 
     /// Logs when a broker stops responding, and when it responds again.
-    fn note(&self, broker: BrokerId, error: Option<&PeerError>) {
+    fn log_reachability(&self, broker: BrokerId, error: Option<&PeerError>) {
         let mut silent = self.silent.lock();
         match error {
             Some(error) if silent.insert(broker) => tracing::info!("a request to another broker failed: {error}"),
@@ -96,13 +96,13 @@ impl Peers {
         if let Some(mut kept) = self.take(broker, &address) {
             match kept.ask(request, version).await {
                 Err(PeerError::Connection { .. }) => {}
-                responded => return self.keep(kept, responded),
+                result => return self.keep(kept, result),
             }
         }
         let client_id = super::client_id::of_broker(&self.image(), self.own_id).into();
         let mut fresh = Connection::open(broker, &host, port, client_id, &self.security).await?;
-        let responded = fresh.ask(request, version).await;
-        self.keep(fresh, responded)
+        let result = fresh.ask(request, version).await;
+        self.keep(fresh, result)
     }
 
     fn address_of(&self, broker: BrokerId) -> Result<(Arc<str>, u16), PeerError> {
@@ -120,15 +120,15 @@ impl Peers {
             .find_map(|mut connection| (connection.address == address && !connection.is_spent()).then_some(connection))
     }
 
-    fn keep<T>(&self, connection: Connection, responded: Result<T, PeerError>) -> Result<T, PeerError> {
-        if matches!(responded, Ok(_) | Err(PeerError::Unsupported { .. } | PeerError::Unwritable(_))) {
+    fn keep<T>(&self, connection: Connection, result: Result<T, PeerError>) -> Result<T, PeerError> {
+        if matches!(result, Ok(_) | Err(PeerError::Unsupported { .. } | PeerError::Unwritable(_))) {
             let mut idle = self.idle.lock();
             let kept = idle.entry(connection.broker).or_default();
             if kept.len() < MAX_IDLE {
                 kept.push(connection);
             }
         }
-        responded
+        result
     }
 }
 

@@ -138,7 +138,7 @@ fn ask(batches: &Arc<Batches<Marker>>, producer: i64) -> JoinHandle<Vec<(Partiti
 }
 
 #[tokio::test]
-async fn what_is_asked_meanwhile_goes_together_in_the_next_request() {
+async fn queued_items_are_batched_into_the_next_request() {
     let (mut other, peers) = OtherBroker::start().await;
     let batches = Batches::new(peers, Handle::current());
     let first = ask(&batches, 1);

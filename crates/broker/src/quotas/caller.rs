@@ -38,7 +38,7 @@ impl CallerQuotas {
 
     pub(crate) fn charge_produce(&self, bytes: usize) -> Duration {
         let Some((node, quota)) = self.get(|limits| &limits.produce) else { return Duration::ZERO };
-        node.paused(quota, quota.charge(node.now(), bytes as f64))
+        node.record_throttle(quota, quota.charge(node.now(), bytes as f64))
     }
 
     /// The bytes of records that a fetch may read, at least 1.
@@ -47,7 +47,7 @@ impl CallerQuotas {
     /// The throttle time, if the fetch quota is exhausted.
     pub(crate) fn fetch_space(&self) -> Result<usize, Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch) else { return Ok(usize::MAX) };
-        quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.paused(quota, pause))
+        quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.record_throttle(quota, pause))
     }
 
     /// Counts records that a fetch has read.
@@ -56,13 +56,13 @@ impl CallerQuotas {
     /// Other fetches have exhausted the quota meanwhile. The records are not counted and must not be sent.
     pub(crate) fn admit_fetch(&self, bytes: usize) -> Result<(), Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Ok(()) };
-        quota.admit(node.now(), bytes as f64).map_err(|pause| node.paused(quota, pause))
+        quota.admit(node.now(), bytes as f64).map_err(|pause| node.record_throttle(quota, pause))
     }
 
     /// Charges records that are sent even if they exceed the quota.
     pub(crate) fn charge_fetch(&self, bytes: usize) -> Duration {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Duration::ZERO };
-        node.paused(quota, quota.charge(node.now(), bytes as f64))
+        node.record_throttle(quota, quota.charge(node.now(), bytes as f64))
     }
 
     /// Runs a request and charges the time spent polling it. Time spent waiting is not charged.
@@ -78,7 +78,7 @@ impl CallerQuotas {
             polled
         })
         .await;
-        (output, node.paused(quota, quota.charge_time(node.now(), busy)))
+        (output, node.record_throttle(quota, quota.charge_time(node.now(), busy)))
     }
 
     /// Runs and charges work after the throttle time has been chosen, so the charge affects the next request.
@@ -91,9 +91,9 @@ impl CallerQuotas {
     }
 
     /// Records and returns the throttle time that the active controller has set in a response.
-    pub(crate) fn told_by_controller(&self, throttle_time_ms: i32) -> Duration {
+    pub(crate) fn record_controller_throttle(&self, throttle_time_ms: i32) -> Duration {
         let pause = Duration::from_millis(throttle_time_ms.try_into().unwrap_or(0));
-        self.get(|limits| &limits.mutations).map_or(pause, |(node, quota)| node.paused(quota, pause))
+        self.get(|limits| &limits.mutations).map_or(pause, |(node, quota)| node.record_throttle(quota, pause))
     }
 
     fn get(&self, field: impl FnOnce(&Limits) -> &Option<Quota>) -> Option<(&ClientQuotas, &Quota)> {

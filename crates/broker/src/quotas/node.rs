@@ -33,7 +33,7 @@ impl ClientQuotas {
     /// The throttle time, if the address exceeds its quota. The connection was not counted.
     pub(crate) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
         let Some(quota) = self.of_address(address) else { return Ok(()) };
-        quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(MAX_CONNECTION_PAUSE)))
+        quota.admit(self.now(), 1.0).map_err(|pause| self.record_throttle(&quota, pause.min(MAX_CONNECTION_PAUSE)))
     }
 
     /// Charges the produce quota for a write that does not use Produce. Returns the throttle time that the client's
@@ -45,7 +45,7 @@ impl ClientQuotas {
         let Some(quota) = self.of_caller(&self.metadata.load(), QuotaKind::Produce, caller) else {
             return Ok(Duration::ZERO);
         };
-        let pause = self.paused(&quota, quota.space(self.now()).err().unwrap_or_default());
+        let pause = self.record_throttle(&quota, quota.space(self.now()).err().unwrap_or_default());
         if pause > max_wait {
             return Err(pause);
         }
@@ -67,7 +67,7 @@ impl ClientQuotas {
     }
 
     /// Records a nonzero throttle time in the metrics and the log. Returns `pause`.
-    pub(super) fn paused(&self, quota: &Quota, pause: Duration) -> Duration {
+    pub(super) fn record_throttle(&self, quota: &Quota, pause: Duration) -> Duration {
         if !pause.is_zero()
             && let Some(Throttled { kind, subject, .. }) = self.meters.count_pause(self.now(), quota, pause)
         {

@@ -31,13 +31,13 @@ pub(super) struct Progress {
     pub registry: Option<Arc<Registry>>,
     /// The number of the last refresh request that was made before the task looked up the log end, or found the topic
     /// unusable.
-    pub responded: u64,
+    pub completed_refresh: u64,
     pub failure: Option<Unavailable>,
 }
 
 struct Follower {
     service: SchemaService,
-    questions: watch::Receiver<u64>,
+    refresh_requests: watch::Receiver<u64>,
     images: watch::Receiver<Arc<MetadataImage>>,
     replayed: Replayed,
     /// When the leader last responded.
@@ -47,15 +47,15 @@ struct Follower {
 }
 
 pub(super) async fn run(service: SchemaService) {
-    let questions = service.0.questions.subscribe();
+    let refresh_requests = service.0.refresh_requests.subscribe();
     let images = service.0.metadata.subscribe();
     let replayed = Replayed::default();
     let read_at = Instant::now();
-    let mut follower = Follower { service, questions, images, replayed, read_at, is_complete: false };
+    let mut follower = Follower { service, refresh_requests, images, replayed, read_at, is_complete: false };
     let mut failing_since = None;
     let mut is_logged = false;
     loop {
-        let asked = *follower.questions.borrow_and_update();
+        let asked = *follower.refresh_requests.borrow_and_update();
         let Err(failure) = follower.step(asked).await else {
             failing_since = None;
             if std::mem::take(&mut is_logged) {
@@ -73,7 +73,7 @@ pub(super) async fn run(service: SchemaService) {
         follower.service.0.progress.send_modify(|progress| {
             if is_unfit {
                 progress.registry = None;
-                progress.responded = asked;
+                progress.completed_refresh = asked;
             }
             progress.failure = Some(failure);
         });
@@ -96,7 +96,7 @@ impl Follower {
             self.read_at = Instant::now();
             self.is_complete = false;
         }
-        let is_idle = self.is_complete && service.0.progress.borrow().responded == asked;
+        let is_idle = self.is_complete && service.0.progress.borrow().completed_refresh == asked;
         let position = self.replayed.position;
         let read = async {
             match (location, is_idle) {
@@ -116,7 +116,7 @@ impl Follower {
         let reply = tokio::select! {
             biased;
             () = moved => return Ok(()),
-            _ = self.questions.changed(), if is_idle => return Ok(()),
+            _ = self.refresh_requests.changed(), if is_idle => return Ok(()),
             reply = read => reply.map_err(Unavailable::Unreadable)?,
         };
         self.read_at = Instant::now();
@@ -126,7 +126,7 @@ impl Follower {
         };
         if self.is_complete {
             let registry = Some(Arc::new(self.replayed.registry.clone()));
-            service.0.progress.send_replace(Progress { registry, responded: asked, failure: None });
+            service.0.progress.send_replace(Progress { registry, completed_refresh: asked, failure: None });
         }
         Ok(())
     }

@@ -69,7 +69,7 @@ async fn read_now(
         isolation: Isolation::ReadUncommitted,
         allows_follower: false,
     };
-    match replicas.fetched(at, read).await {
+    match replicas.await_fetch(at, read).await {
         Ok(fetched) if fetched.diverging.is_none() => Ok(ReadReply {
             is_complete: fetched.next_offset >= end || fetched.chunks.is_empty(),
             batches: fetched.chunks.concat().into(),
@@ -101,7 +101,7 @@ impl SchemaService {
             .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));
         let log = log.ok_or_else(|| rejected(&AppendError::NotLeaderOrFollower))?;
         if log.high_watermark < log.log_end_offset {
-            let earlier = replicas.committed(at, log.leader_epoch, log.log_end_offset - 1, deadline).await;
+            let earlier = replicas.await_commit(at, log.leader_epoch, log.log_end_offset - 1, deadline).await;
             earlier.map_err(|error| rejected(&format!("an earlier change is not committed: {error}")))?;
         }
         let registry = self.fresh().await.map_err(|error| rejected(&error))?;
@@ -118,7 +118,7 @@ impl SchemaService {
         let committed = match replicas.append(at, batch_of(&decision.records, replicas.wall_time()), Acks::All, origin)
         {
             Ok(appended) => {
-                replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + WAIT_TIMEOUT).await
+                replicas.await_commit(at, log.leader_epoch, appended.last_offset, Instant::now() + WAIT_TIMEOUT).await
             }
             Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, .. }) => {
                 return Ok(Response::error(422, 42205, &message));

@@ -82,7 +82,7 @@ struct Shared {
     runtime: Handle,
     following: Once,
     /// Counts the calls of [`SchemaService::fresh`].
-    questions: watch::Sender<u64>,
+    refresh_requests: watch::Sender<u64>,
     progress: watch::Sender<follower::Progress>,
     link: Mutex<Option<grpc::Link>>,
     /// Held from the decision on a request until its records are committed.
@@ -119,7 +119,7 @@ impl SchemaService {
             create_topic,
             runtime,
             following: Once::new(),
-            questions: watch::Sender::default(),
+            refresh_requests: watch::Sender::default(),
             progress: watch::Sender::default(),
             link: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
@@ -155,17 +155,17 @@ impl SchemaService {
 
     async fn fresh_within(&self, max_wait: Duration) -> Result<Arc<Registry>, Unavailable> {
         self.follow();
-        let mut question = 0;
-        self.0.questions.send_modify(|count| {
+        let mut refresh = 0;
+        self.0.refresh_requests.send_modify(|count| {
             *count += 1;
-            question = *count;
+            refresh = *count;
         });
         let mut progress = self.0.progress.subscribe();
         // A timeout is ignored here, because `progress` holds the outcome either way.
-        drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.responded >= question)).await);
+        drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.completed_refresh >= refresh)).await);
         let progress = progress.borrow();
         match (&progress.failure, &progress.registry) {
-            (_, Some(registry)) if progress.responded >= question => Ok(registry.clone()),
+            (_, Some(registry)) if progress.completed_refresh >= refresh => Ok(registry.clone()),
             (Some(failure), _) => Err(failure.clone()),
             (None, _) => Err(Unavailable::Unreadable("its leader is slow, or it is still being loaded".to_owned())),
         }

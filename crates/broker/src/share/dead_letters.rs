@@ -28,7 +28,7 @@ use crate::peers::Peers;
 const PRODUCE_VERSION: i16 = 12;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long metadata of a new topic is waited for.
-const CREATION: Duration = Duration::from_secs(5);
+const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// The approximate size of each read and write.
 const PORTION_BYTES: usize = 1 << 20;
@@ -47,9 +47,9 @@ pub struct DeadLetterTopics {
 /// Why dead letters were not written.
 enum DeadLetterError {
     /// Retrying does not help until settings are changed.
-    ForGood(String),
+    Permanent(String),
     /// A retry may succeed soon.
-    ForNow(String),
+    Retriable(String),
 }
 
 /// A group's dead-letter topic.
@@ -80,22 +80,22 @@ impl DeadLetterTopics {
         let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).unwrap_or_default();
         let name = name.as_str();
         let copies_records = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE) == Some(true);
-        self.check_name(name).map_err(DeadLetterError::ForGood)?;
+        self.check_name(name).map_err(DeadLetterError::Permanent)?;
         if image.topic_by_name(name).is_none() {
             self.create(group, name).await?;
         }
         let image = self.peers.image();
         let topic = image.topic_by_name(name);
-        let topic = topic.ok_or_else(|| DeadLetterError::ForNow(format!("{name} is not known yet")))?;
+        let topic = topic.ok_or_else(|| DeadLetterError::Retriable(format!("{name} is not known yet")))?;
         if image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) != Some(true) {
             let reason =
                 format!("{name} is not a dead-letter topic: set its errors.deadletterqueue.group.enable to true");
-            return Err(DeadLetterError::ForGood(reason));
+            return Err(DeadLetterError::Permanent(reason));
         }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let partition = partition % count;
         let leader = leader_of(topic, partition)
-            .ok_or_else(|| DeadLetterError::ForNow(format!("partition {partition} of {name} has no leader")))?;
+            .ok_or_else(|| DeadLetterError::Retriable(format!("partition {partition} of {name} has no leader")))?;
         // The leader's limit applies; it may have been changed for that broker or for all.
         let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
@@ -129,7 +129,7 @@ impl DeadLetterTopics {
         if !self.peers.image().broker_setting(self.node_id, key).unwrap_or(self.creates) {
             let reason =
                 format!("{name} does not exist, and errors.deadletterqueue.auto.create.topics.enable is not true");
-            return Err(DeadLetterError::ForGood(reason));
+            return Err(DeadLetterError::Permanent(reason));
         }
         let entry = |name: &'static str, value: &'static str| CreatableTopicConfig {
             name: name.into(),
@@ -147,11 +147,11 @@ impl DeadLetterTopics {
         };
         let asked = TopicsToCreate { group_id: group.detached(), topics: vec![topic], creator: Caller::NODE };
         match (self.create)(asked).await {
-            Some(why) => Err(DeadLetterError::ForNow(format!("{name} cannot be created: {why}"))),
+            Some(why) => Err(DeadLetterError::Retriable(format!("{name} cannot be created: {why}"))),
             None => {
                 let mut images = self.peers.images();
                 let is_known = images.wait_for(|image| image.topic_by_name(name).is_some());
-                let _ = tokio::time::timeout(CREATION, is_known).await;
+                let _ = tokio::time::timeout(CREATION_WAIT, is_known).await;
                 Ok(())
             }
         }
@@ -163,15 +163,15 @@ impl DeadLetterTopics {
         let timeout_ms = i32::try_from(TIMEOUT.as_millis()).unwrap_or(i32::MAX);
         let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic] };
         let response = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
-        let response = response.map_err(|error| DeadLetterError::ForNow(error.to_string()))?;
+        let response = response.map_err(|error| DeadLetterError::Retriable(error.to_string()))?;
         let written = response.responses.iter().flat_map(|topic| &topic.partition_responses).next();
         match written.map(|written| ErrorCode::from_code(written.error_code)) {
             Some(ErrorCode::None) => Ok(()),
             Some(error) if error.is_retriable() => {
-                Err(DeadLetterError::ForNow(format!("writing to {}: {error}", to.name)))
+                Err(DeadLetterError::Retriable(format!("writing to {}: {error}", to.name)))
             }
-            Some(error) => Err(DeadLetterError::ForGood(format!("writing to {}: {error}", to.name))),
-            None => Err(DeadLetterError::ForNow(format!("writing to {}: no response", to.name))),
+            Some(error) => Err(DeadLetterError::Permanent(format!("writing to {}: {error}", to.name))),
+            None => Err(DeadLetterError::Retriable(format!("writing to {}: no response", to.name))),
         }
     }
 }
@@ -203,11 +203,11 @@ impl Driver {
             let (last, written) = self.write(&letters).await;
             match written {
                 Ok(()) => pause = BACKOFF.initial,
-                Err(DeadLetterError::ForGood(reason)) => {
+                Err(DeadLetterError::Permanent(reason)) => {
                     let first = letters.first;
                     tracing::error!(%group, %partition, first, last, "records are archived without being written to the dead-letter queue: {reason}");
                 }
-                Err(DeadLetterError::ForNow(reason)) => {
+                Err(DeadLetterError::Retriable(reason)) => {
                     tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
                     tokio::time::sleep(pause).await;
                     pause = BACKOFF.after(pause);
@@ -271,9 +271,9 @@ impl Driver {
             isolation: Isolation::ReadUncommitted,
             allows_follower: false,
         };
-        let fetched = match self.shared.replicas.fetched(self.at, read).await {
+        let fetched = match self.shared.replicas.await_fetch(self.at, read).await {
             Ok(fetched) if fetched.is_pending => {
-                return Err(DeadLetterError::ForNow("the records are being read from object storage".to_owned()));
+                return Err(DeadLetterError::Retriable("the records are being read from object storage".to_owned()));
             }
             Ok(fetched) => fetched,
             // Retention has deleted the first records of the range, but perhaps not all.
@@ -283,7 +283,7 @@ impl Driver {
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
             // A retry would not help. The letter still names the record's position.
             Err(FetchError::Corrupt) => return Ok((Vec::new(), letters.first)),
-            Err(error) => return Err(DeadLetterError::ForNow(format!("reading records: {}", error.error_code()))),
+            Err(error) => return Err(DeadLetterError::Retriable(format!("reading records: {}", error.error_code()))),
         };
         let end = if fetched.next_offset > letters.first { fetched.next_offset - 1 } else { letters.last };
         let mut records = Vec::new();

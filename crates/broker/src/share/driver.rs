@@ -17,10 +17,10 @@ use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a member that fetches waits for the share coordinator.
-const LOADING: Duration = Duration::from_secs(5);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a group that starts at the end of the log waits for the commit of records that are
 /// already acknowledged.
-const COMMITTING: Duration = Duration::from_secs(1);
+const COMMIT_WAIT: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -85,8 +85,8 @@ impl Driver {
     ) -> Result<Arc<Driver>, ErrorCode> {
         let key = Key { group: group.detached(), topic: at.topic_id.0, partition: at.partition };
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };
-        let stored = shared.states.ask(&read, LOADING).await?.ok_or(ErrorCode::UnknownServerError)?;
-        shared.replicas.acked_committed(at, tokio::time::Instant::now() + COMMITTING).await;
+        let stored = shared.states.ask(&read, LOAD_TIMEOUT).await?.ok_or(ErrorCode::UnknownServerError)?;
+        shared.replicas.wait_for_acked_commit(at, tokio::time::Instant::now() + COMMIT_WAIT).await;
         let latest = offset_at(shared, at, leader_epoch, LATEST).await?;
         let first = match stored.start {
             NOT_BEGUN => first_offset(shared, at, leader_epoch, terms.begins, latest).await?,
@@ -97,7 +97,7 @@ impl Driver {
             tracing::warn!(%group, partition = %at, start = stored.start, latest, "the log lacks records that the share group had read: their state is dropped");
         }
         if let Some(change) = change {
-            shared.states.ask(&Request { key: key.clone(), action: Action::Write(change) }, LOADING).await?;
+            shared.states.ask(&Request { key: key.clone(), action: Action::Write(change) }, LOAD_TIMEOUT).await?;
         }
         let driver = Arc::new(Driver {
             shared: Arc::clone(shared),
@@ -268,6 +268,6 @@ async fn offset_at(
     leader_epoch: LeaderEpoch,
     timestamp: i64,
 ) -> Result<Offset, ErrorCode> {
-    let listed = shared.replicas.listed(at, timestamp, Isolation::ReadUncommitted, Some(leader_epoch)).await;
+    let listed = shared.replicas.await_list_offset(at, timestamp, Isolation::ReadUncommitted, Some(leader_epoch)).await;
     listed.map(|listed| listed.offset).map_err(|error| error.error_code())
 }

@@ -161,7 +161,7 @@ impl ShareService {
             if let Some(id) = self.0.sessions.id_of(&member, principal) {
                 self.close(&member, Some(id));
             }
-            self.forget_rested(&member.group);
+            self.drop_idle_drivers(&member.group);
         }
         let (id, partitions) =
             self.0.sessions.advance(&member, principal, epoch, limits, |partitions| Arc::clone(partitions))?;
@@ -189,7 +189,7 @@ impl ShareService {
     }
 
     /// Drops the idle drivers of a group without sessions, because an administrator may have reset its offsets.
-    fn forget_rested(&self, group: &Str) {
+    fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;
         }

@@ -13,7 +13,7 @@ use crate::reserved_read::read_reserved;
 
 /// How often a fetch skips deleted or aborted records and reads again, before other partitions get
 /// their turn.
-const TRIES: usize = 10;
+const MAX_READ_ATTEMPTS: usize = 10;
 /// The bytes of a fetch's first read, which shows how large the records are.
 const FIRST_READ: usize = 16 * 1024;
 /// A read has at most this many times the bytes of all reads before it, in case the first records
@@ -153,7 +153,7 @@ impl Driver {
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         let _turn = self.fetching.lock().await;
         self.watch(wish.member, news, terms.limits);
-        for _ in 0..TRIES {
+        for _ in 0..MAX_READ_ATTEMPTS {
             let plan = |machine: &mut SharePartition, now: MonotonicTime| {
                 machine.expire(now, &terms.limits);
                 let offsets = machine.offsets_to_read(&terms.limits, wish.records_max);
@@ -201,7 +201,7 @@ impl Driver {
                 isolation: terms.isolation,
                 allows_follower: false,
             };
-            match read_reserved(memory, read, |read| self.shared.replicas.fetched(self.at, read)).await {
+            match read_reserved(memory, read, |read| self.shared.replicas.await_fetch(self.at, read)).await {
                 Ok((fetched, fits)) => {
                     #[cfg(test)]
                     BYTES_READ.set(BYTES_READ.get() + fetched.bytes());

@@ -238,12 +238,12 @@ impl<'a> PlanExecution<'a> {
     }
 
     async fn carry_out(&mut self, interrupt: &mut Interrupt) -> Result<(), Failure> {
-        let mut responded = Instant::now();
+        let mut responded_at = Instant::now();
         loop {
             match self.step().await {
-                Ok(()) => responded = Instant::now(),
+                Ok(()) => responded_at = Instant::now(),
                 // A broker that restarts takes a while to be replaced.
-                Err(Failure::Client(error)) if error.is_retriable() && responded.elapsed() < WAIT_TIMEOUT => {}
+                Err(Failure::Client(error)) if error.is_retriable() && responded_at.elapsed() < WAIT_TIMEOUT => {}
                 Err(error) => return Err(error),
             }
             if self.under_way.is_empty() && self.waiting.is_empty() {

@@ -90,9 +90,9 @@ impl Consumer {
     /// # Errors
     /// The consumer has ended.
     pub async fn high_watermarks(&self) -> Result<Vec<(TopicPartition, i64)>, ClientError> {
-        let (response, responded) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
         self.commands.send(Command::HighWatermarks(response)).await.map_err(|_| ClientError::Closed)?;
-        responded.await.map_err(|_| ClientError::Closed)
+        receiver.await.map_err(|_| ClientError::Closed)
     }
 
     /// Whether all readable records, according to the last fetches, have been returned or wait for
@@ -102,9 +102,9 @@ impl Consumer {
     /// # Errors
     /// The consumer has ended.
     pub async fn is_at_end(&self) -> Result<bool, ClientError> {
-        let (response, responded) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
         self.commands.send(Command::IsAtEnd(response)).await.map_err(|_| ClientError::Closed)?;
-        responded.await.map_err(|_| ClientError::Closed)
+        receiver.await.map_err(|_| ClientError::Closed)
     }
 }
 

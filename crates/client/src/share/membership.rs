@@ -68,7 +68,7 @@ impl Membership {
     ///
     /// # Errors
     /// The coordinator refuses the member for good.
-    pub fn responded(
+    pub fn on_response(
         &mut self,
         now: Instant,
         response: Result<ShareGroupHeartbeatResponse, ClientError>,
@@ -130,21 +130,21 @@ mod tests {
             assignment: Some(Assignment { topic_partitions }),
             ..Default::default()
         };
-        member.responded(now, Ok(joined), pause).unwrap();
+        member.on_response(now, Ok(joined), pause).unwrap();
         assert_eq!((member.assignment().len(), member.due), (2, now + Duration::from_secs(5)));
         let next = member.heartbeat("g", &["t".into()]);
         assert_eq!((next.member_epoch, next.subscribed_topic_names), (4, None));
         let rejection = |code: ErrorCode| ShareGroupHeartbeatResponse { error_code: code.code(), ..Default::default() };
-        member.responded(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
+        member.on_response(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
         assert_eq!((member.assignment().len(), member.due), (2, now + pause));
-        member.responded(now, Ok(rejection(ErrorCode::UnknownMemberId)), pause).unwrap();
+        member.on_response(now, Ok(rejection(ErrorCode::UnknownMemberId)), pause).unwrap();
         assert_eq!((member.assignment().len(), member.epoch, member.may_be_known), (0, JOINING, false));
-        assert!(member.responded(now, Ok(rejection(ErrorCode::GroupAuthorizationFailed)), pause).is_err());
+        assert!(member.on_response(now, Ok(rejection(ErrorCode::GroupAuthorizationFailed)), pause).is_err());
         member.heartbeat("g", &[]);
         assert!(member.leave("g").is_some(), "the answer may have been lost");
-        member.responded(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
+        member.on_response(now, Ok(rejection(ErrorCode::NotCoordinator)), pause).unwrap();
         assert_eq!(member.leave("g").unwrap().member_epoch, LEAVING);
-        member.responded(now, Ok(ShareGroupHeartbeatResponse::default()), pause).unwrap();
+        member.on_response(now, Ok(ShareGroupHeartbeatResponse::default()), pause).unwrap();
         assert!(member.leave("g").is_none());
     }
 }

@@ -30,7 +30,7 @@ impl ShareConsumer {
                 self.metadata.rests_until = now + self.pause();
                 self.metadata.is_needed = response.is_err();
             }
-            FinishedRequest::Heartbeat(response) => self.membership.responded(now, response, self.pause())?,
+            FinishedRequest::Heartbeat(response) => self.membership.on_response(now, response, self.pause())?,
             FinishedRequest::Fetch(broker, response) => {
                 let response = response.and_then(|response| {
                     check(response.error_code, response.error_message.as_deref(), || {
@@ -89,7 +89,7 @@ impl ShareConsumer {
 
     fn settle_sent(&mut self, broker: i32, rejections: &Rejections) {
         let Some(session) = self.sessions.get_mut(&broker) else { return };
-        for (at, offset, acknowledgement) in session.responded().into_records() {
+        for (at, offset, acknowledgement) in session.on_response().into_records() {
             self.settle(at, offset, acknowledgement, rejections.get(&at).cloned());
         }
     }

@@ -147,7 +147,7 @@ impl Session {
     }
 
     /// The broker has carried out the request. Returns the acknowledgements that were in it.
-    pub fn responded(&mut self) -> Acknowledgements {
+    pub fn on_response(&mut self) -> Acknowledgements {
         self.is_asking = false;
         self.epoch = if self.epoch == i32::MAX { FIRST + 1 } else { self.epoch + 1 };
         std::mem::take(&mut self.sent)
@@ -183,11 +183,11 @@ mod tests {
             (request.share_session_epoch, named, gone)
         };
         assert_eq!(ask(&mut session, &[0, 1]), (0, vec![(0, 0), (1, 0)], vec![]));
-        assert!(session.responded().is_empty());
+        assert!(session.on_response().is_empty());
         session.acknowledge(at(1), 5, Acknowledgement::Accept);
         session.skip(at(1), 6);
         assert_eq!(ask(&mut session, &[0, 2]), (1, vec![(1, 2), (2, 0)], vec![]), "1 is forgotten later");
-        assert_eq!(session.responded().into_records().count(), 1);
+        assert_eq!(session.on_response().into_records().count(), 1);
         assert_eq!(ask(&mut session, &[0, 2]), (2, vec![], vec![1]));
         session.acknowledge(at(0), 7, Acknowledgement::Release);
         let lost = session.lose(Instant::now());

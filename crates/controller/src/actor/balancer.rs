@@ -3,12 +3,12 @@ use std::time::Duration;
 use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_types::MonotonicTime;
 
-use crate::decide::{MOVES_AT_ONCE, ProposedMove, moves_under_way, settings_to_adopt};
+use crate::decide::{MAX_CONCURRENT_MOVES, ProposedMove, moves_under_way, settings_to_adopt};
 
 /// The interval between balancer steps while replicas are moving.
-const BETWEEN_STEPS: Duration = Duration::from_secs(1);
+const STEP_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a plan that found nothing to move.
-const BETWEEN_PLANS: Duration = Duration::from_secs(10);
+const IDLE_PLAN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Schedules the balancer's steps. `decide` chooses the moves.
 #[derive(Debug, Default)]
@@ -38,13 +38,13 @@ impl Balancer {
             self.next = None;
             return if settings.moves.is_empty() { BalancerStep::Wait } else { BalancerStep::CleanUp };
         }
-        let due = *self.next.get_or_insert(now + BETWEEN_STEPS);
+        let due = *self.next.get_or_insert(now + STEP_INTERVAL);
         if self.is_planning || now < due {
             return BalancerStep::Wait;
         }
-        self.next = Some(now + BETWEEN_STEPS);
+        self.next = Some(now + STEP_INTERVAL);
         // Planning is expensive, so wait until several new moves can start.
-        if moves_under_way(image) > MOVES_AT_ONCE / 2 {
+        if moves_under_way(image) > MAX_CONCURRENT_MOVES / 2 {
             return BalancerStep::Wait;
         }
         self.is_planning = true;
@@ -52,10 +52,10 @@ impl Balancer {
     }
 
     /// Schedules the next step after a plan has finished. Returns whether `decide` has something to do.
-    pub fn planned(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
+    pub fn on_plan_finished(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
         self.is_planning = false;
         let has_work = !moves.is_empty() || !image.balancer().moves.is_empty();
-        self.next = Some(now + if has_work { BETWEEN_STEPS } else { BETWEEN_PLANS });
+        self.next = Some(now + if has_work { STEP_INTERVAL } else { IDLE_PLAN_INTERVAL });
         has_work
     }
 

@@ -64,7 +64,7 @@ fn the_balancer_plans_while_it_is_on_and_cancels_its_moves_when_it_is_switched_o
 }
 
 #[test]
-fn settings_of_the_file_count_until_the_cluster_has_its_own() {
+fn static_balancer_settings_apply_until_dynamic_ones_are_set() {
     let mut bench = Bench::with_broker();
     let file = [(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "80".to_owned())];
     bench.actor.config.settings.file = file.into();

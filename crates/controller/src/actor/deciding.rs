@@ -71,7 +71,7 @@ impl<R: Rng> Actor<R> {
         let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
         let completable = self.pipeline.accept(origin, outcome, incident, audit);
         if is_step {
-            self.pacing.stepped(now, self.pipeline.last_version());
+            self.pacing.record_step(now, self.pipeline.last_version());
         }
         let Some(parked) = completable else { return };
         match &mut self.in_flight {

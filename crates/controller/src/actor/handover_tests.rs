@@ -8,10 +8,10 @@ use raftsman_types::ErrorCode;
 
 use super::tests::{Bench, create_all, create_on, register};
 use super::*;
-use crate::decide::{LEADERS_MOVED_AT_ONCE, Reply};
+use crate::decide::{MAX_LEADER_MOVES_PER_STEP, Reply};
 use crate::heartbeat::{Heartbeat, ProbeResult, SessionEvent, StreamId};
 
-const PARTITIONS: usize = 2 * LEADERS_MOVED_AT_ONCE + 500;
+const PARTITIONS: usize = 2 * MAX_LEADER_MOVES_PER_STEP + 500;
 
 fn topic(name: &str, partitions: usize) -> CreatableTopic {
     let on_both = |index| CreatableReplicaAssignment { partition_index: index as i32, broker_ids: vec![2, 1] };
@@ -59,7 +59,7 @@ fn lines(bench: &mut Bench) -> Vec<(Severity, String)> {
 #[test]
 fn a_stopping_broker_hands_over_as_fast_as_the_others_take_over() {
     let mut bench = cluster(PARTITIONS);
-    for left in [PARTITIONS - LEADERS_MOVED_AT_ONCE, 500, 0] {
+    for left in [PARTITIONS - MAX_LEADER_MOVES_PER_STEP, 500, 0] {
         beat(&mut bench, 2, true);
         beat(&mut bench, 2, true);
         assert_eq!(led_by(&bench, 2), left, "the next step waits for broker 1");
@@ -205,7 +205,7 @@ fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
     bench.commit_all();
     bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(2) }));
     let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
-    bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::Rejected }));
+    bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::ConnectionRefused }));
     assert_eq!(lines(&mut bench), []);
     bench.commit_all();
     let Request::RegisterBroker(mut again) = register(2) else { panic!("no registration") };

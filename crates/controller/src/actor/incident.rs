@@ -13,7 +13,7 @@ use crate::decide::{BrokerReports, Forwarded, KafkaRequest, Outcome, RegisterBro
 use crate::heartbeat::Expiry;
 
 /// The maximum number of partition names in each list of a log line.
-const NAMED: usize = 3;
+const MAX_NAMED_PARTITIONS: usize = 3;
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 /// A line for the log.
@@ -121,7 +121,7 @@ fn cause(
             let demoted = Vec::from_iter(image.demotions.keys().map(ToString::to_string));
             info(format!("broker {} is still demoted", demoted.join(" and broker ")))
         }
-        Request::RegisterBroker(request) => restart(request, image, reports),
+        Request::RegisterBroker(request) => describe_restart(request, image, reports),
         Request::ElectLeaderless(_) => info("the logs of the replicas were compared".to_owned()),
         Request::DirectoriesOffline { broker, .. } => {
             warning(format!("a log directory of broker {} has failed", broker.broker))
@@ -143,13 +143,17 @@ fn reason(expiry: Expiry) -> String {
         Expiry::Silent(time) => {
             format!("it has sent no heartbeat for {} ms: it hangs or is unreachable", time.as_millis())
         }
-        Expiry::Rejected => "it is disconnected and its advertised address refuses connections".to_owned(),
+        Expiry::ConnectionRefused => "it is disconnected and its advertised address refuses connections".to_owned(),
         Expiry::NoResponse => "its host is down or unreachable: connection attempts time out".to_owned(),
     }
 }
 
 /// Describes a broker's restart for the log. `None` for its first registration.
-fn restart(request: &RegisterBroker, image: &MetadataImage, reports: &dyn BrokerReports) -> Option<(Severity, String)> {
+fn describe_restart(
+    request: &RegisterBroker,
+    image: &MetadataImage,
+    reports: &dyn BrokerReports,
+) -> Option<(Severity, String)> {
     let id = request.broker;
     let before = image.broker(request.broker)?;
     let has_new_disk = request.offline_directories == 0
@@ -247,7 +251,7 @@ impl fmt::Display for Changes {
             let names = listed_of(names, *count);
             match *count {
                 0 => {}
-                1..=NAMED => write!(f, ". {kind}: {names}")?,
+                1..=MAX_NAMED_PARTITIONS => write!(f, ". {kind}: {names}")?,
                 _ => write!(f, ". {kind}: {count} partitions ({names})")?,
             }
         }
@@ -265,7 +269,7 @@ struct Partitions {
 impl Partitions {
     fn add(&mut self, topic: &str, partition: i32) {
         self.count += 1;
-        if self.names.len() < NAMED {
+        if self.names.len() < MAX_NAMED_PARTITIONS {
             self.names.push(format!("{topic}-{partition}"));
         }
     }

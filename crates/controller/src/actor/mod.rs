@@ -214,7 +214,7 @@ impl<R: Rng> Actor<R> {
     /// Handles one event and appends what has to be done.
     pub fn step(&mut self, now: MonotonicTime, event: Event, effects: &mut Vec<Effect>) {
         match event {
-            Event::Request { id, request } => self.ask(id, request, effects),
+            Event::Request { id, request } => self.enqueue_request(id, request, effects),
             Event::Session(mut event) => {
                 if let SessionEvent::Heartbeat { heartbeat, .. } = &mut event {
                     self.take_reports(now, heartbeat);
@@ -224,13 +224,13 @@ impl<R: Rng> Actor<R> {
                 self.sessions.step(now, &self.applied, event, &mut wanted);
                 self.carry_out(now, wanted, effects);
             }
-            Event::ImageAdvanced(image) => self.image_advanced(now, image, effects),
-            Event::Proposed { proposal, outcome } => self.proposed(now, proposal, outcome, effects),
+            Event::ImageAdvanced(image) => self.on_image_advanced(now, image, effects),
+            Event::Proposed { proposal, outcome } => self.on_proposal_outcome(now, proposal, outcome, effects),
             Event::LeadershipGained if self.phase == Phase::Inactive => self.phase = Phase::Waiting(now),
             Event::LeadershipGained => {}
             Event::LeadershipLost => self.deactivate(now, effects),
             Event::MovesPlanned(moves) => {
-                if self.is_active() && self.balancer.planned(now, &self.applied, &moves) {
+                if self.is_active() && self.balancer.on_plan_finished(now, &self.applied, &moves) {
                     self.request_internally(Internal::Balance(moves));
                 }
             }
@@ -262,7 +262,7 @@ impl<R: Rng> Actor<R> {
             .min()
     }
 
-    fn ask(&mut self, id: RequestId, request: Request, effects: &mut Vec<Effect>) {
+    fn enqueue_request(&mut self, id: RequestId, request: Request, effects: &mut Vec<Effect>) {
         let rejection = if self.phase == Phase::Inactive {
             NotDecided::NotActive
         } else if self.queue.len() + self.parked >= self.config.queue_limit {
@@ -333,7 +333,7 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    fn image_advanced(&mut self, now: MonotonicTime, image: MetadataImage, effects: &mut Vec<Effect>) {
+    fn on_image_advanced(&mut self, now: MonotonicTime, image: MetadataImage, effects: &mut Vec<Effect>) {
         if image.version <= self.applied.version {
             return;
         }
@@ -352,7 +352,7 @@ impl<R: Rng> Actor<R> {
         self.register_controllers();
     }
 
-    fn proposed(
+    fn on_proposal_outcome(
         &mut self,
         now: MonotonicTime,
         proposal: ProposalId,
@@ -424,7 +424,7 @@ impl<R: Rng> Actor<R> {
         if let Some(in_flight) = self.in_flight.take() {
             in_flight.parked.into_iter().for_each(|parked| self.release(parked, Some(failure), version, effects));
         }
-        self.drop_undecided(effects);
+        self.drop_unproposed(effects);
         let was_active = self.is_active();
         if was_active {
             effects.push(Effect::Active(false));
@@ -441,7 +441,7 @@ impl<R: Rng> Actor<R> {
             return;
         }
         self.orphan();
-        self.drop_undecided(effects);
+        self.drop_unproposed(effects);
         let version = self.applied.version;
         for (id, _) in std::mem::take(&mut self.queue) {
             effects.push(Effect::Reply { id, reply: Err(NotDecided::NotActive), version });
@@ -466,7 +466,7 @@ impl<R: Rng> Actor<R> {
     }
 
     /// Drops the entries that were never proposed.
-    fn drop_undecided(&mut self, effects: &mut Vec<Effect>) {
+    fn drop_unproposed(&mut self, effects: &mut Vec<Effect>) {
         let version = self.applied.version;
         for parked in std::mem::take(&mut self.pipeline).into_parked() {
             self.release(parked, Some(NotDecided::NotActive), version, effects);

@@ -23,7 +23,7 @@ struct Step {
 }
 
 impl Pacing {
-    pub(super) fn stepped(&mut self, now: MonotonicTime, version: u64) {
+    pub(super) fn record_step(&mut self, now: MonotonicTime, version: u64) {
         self.0 = Some(Step { decided_at: now, version });
     }
 

@@ -60,7 +60,7 @@ fn grow(name: &str, count: i32) -> KafkaRequest {
 }
 
 #[test]
-fn a_client_in_debt_is_rejected_until_it_is_paid() {
+fn a_client_over_its_mutation_quota_is_rejected_until_the_quota_refills() {
     let bench = &mut bench();
     assert_eq!(ask(bench, "ann", 6, create(&[("a", 23), ("b", 23)], true)), (vec![0, 0], 0));
     assert_eq!(ask(bench, "ann", 6, create(&[("a", 23), ("b", 23)], false)), (vec![0, 89], 500));

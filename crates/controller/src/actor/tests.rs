@@ -370,7 +370,7 @@ fn an_activation_that_raft_rejects_is_tried_again_later_and_not_in_a_loop() {
 }
 
 #[test]
-fn the_queue_has_an_end() {
+fn a_full_queue_rejects_requests() {
     let mut bench = Bench::with_broker();
     let ids: Vec<u64> = (0..12).map(|n| bench.ask(create(&bench, &format!("t{n}")))).collect();
     for id in &ids[8..] {
@@ -391,7 +391,7 @@ fn a_dead_broker_is_fenced_and_only_once() {
     bench.other.clear();
     bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(1) }));
     let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
-    let result = SessionEvent::ProbeResult { probe, result: ProbeResult::Rejected };
+    let result = SessionEvent::ProbeResult { probe, result: ProbeResult::ConnectionRefused };
     bench.step(Event::Session(result));
     bench.now = 5000;
     bench.step(Event::Tick);

@@ -23,11 +23,11 @@ pub fn form_cluster(
     controllers: &Controllers,
 ) -> Vec<MetadataRecord> {
     let has_authorizer = settings.file.get(node::AUTHORIZER_CLASS_NAME.name()).is_some_and(|class| !class.is_empty());
-    let is_closed = has_authorizer || !settings.initial_users.is_empty();
+    let is_secured = has_authorizer || !settings.initial_users.is_empty();
     let mut records = vec![MetadataRecord::FormCluster { cluster_id: cluster_id.clone() }];
     for &(name, level) in features::FINALIZED_AT_FORMATION {
         if name != features::RAFTSMAN_METADATA_VERSION
-            || is_closed
+            || is_secured
             || controllers.objection(&MetadataImage::default(), name, level).is_none()
         {
             records.push(MetadataRecord::SetFeatureLevel { name: name.into(), level });

@@ -32,11 +32,11 @@ pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
 pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsrResult};
 pub use partitions::balance::{
-    LoadFigures, MOVES_AT_ONCE, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
+    LoadFigures, MAX_CONCURRENT_MOVES, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
 };
 pub use partitions::deleted::ReportRemovals;
 pub use partitions::outage::ELECTION_TIMEOUTS;
-pub use partitions::rebalance::{LEADERS_MOVED_AT_ONCE, is_imbalanced};
+pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, is_imbalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;
 pub use reply::Reply;
 pub use request::Request;

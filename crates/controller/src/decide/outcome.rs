@@ -1,7 +1,7 @@
 use raftsman_metadata::{BrokenInvariant, MetadataImage, MetadataRecord};
 
 use super::context::{Decision, RequestError};
-use super::partitions::rebalance::LEADERS_MOVED_AT_ONCE;
+use super::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 use super::reply::Reply;
 use super::request::Request;
 
@@ -45,7 +45,7 @@ impl Outcome {
     pub fn is_step_of(&self, request: &Request) -> bool {
         match request {
             Request::RebalanceLeaders | Request::DemoteBroker(..) | Request::EnforceDemotions => {
-                self.records().count() >= LEADERS_MOVED_AT_ONCE
+                self.records().count() >= MAX_LEADER_MOVES_PER_STEP
             }
             Request::ControlledShutdown(_) => matches!(self.records().last(), Some(MetadataRecord::ChangePartition(_))),
             _ => false,

@@ -59,7 +59,7 @@ pub struct Heartbeat {
 pub enum ProbeResult {
     Responded,
     /// The address refused the connection, or cannot be reached or resolved.
-    Rejected,
+    ConnectionRefused,
     /// The connection attempt timed out.
     NoResponse,
 }
@@ -84,7 +84,7 @@ pub enum Expiry {
     /// No heartbeat came for this long.
     Silent(Duration),
     /// The broker is disconnected from the controller, and its address refuses connections.
-    Rejected,
+    ConnectionRefused,
     /// An attempt to connect to the broker timed out.
     NoResponse,
 }

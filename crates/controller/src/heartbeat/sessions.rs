@@ -11,7 +11,7 @@ use super::{
 use crate::decide::{BrokerReference, Liveness};
 
 /// A probe is treated as timed out if the driver reports no result within this time.
-const PROBE_GIVEN_UP: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
+const PROBE_RESULT_TIMEOUT: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
 
 /// How long a stopping broker that has handed over its leaderships waits for other brokers to apply that change.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
@@ -190,11 +190,11 @@ impl Sessions {
         match event {
             SessionEvent::Heartbeat { stream, .. } if !self.is_active => effects.push(SessionEffect::Close { stream }),
             SessionEvent::Heartbeat { stream, heartbeat } => self.heartbeat(now, image, stream, heartbeat, effects),
-            SessionEvent::StreamBroken { stream } => self.stream_broken(now, image, stream, effects),
-            SessionEvent::PeerReport { unreachable } => self.peer_report(now, image, unreachable, effects),
+            SessionEvent::StreamBroken { stream } => self.on_stream_broken(now, image, stream, effects),
+            SessionEvent::PeerReport { unreachable } => self.on_peer_report(now, image, unreachable, effects),
             SessionEvent::ProbeResult { probe, result } => {
                 if let Some(probe) = self.probes.remove(&probe) {
-                    self.probed(now, image, &probe, result, effects);
+                    self.on_probe_result(now, image, &probe, result, effects);
                 }
             }
         }
@@ -204,7 +204,7 @@ impl Sessions {
     pub fn tick(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.discount_pause(now);
         let given_up: Vec<ProbeId> =
-            self.probes.iter().filter(|(_, p)| now >= p.started + PROBE_GIVEN_UP).map(|(id, _)| *id).collect();
+            self.probes.iter().filter(|(_, p)| now >= p.started + PROBE_RESULT_TIMEOUT).map(|(id, _)| *id).collect();
         for probe in given_up {
             let event = SessionEvent::ProbeResult { probe, result: ProbeResult::NoResponse };
             self.step(now, image, event, effects);
@@ -246,7 +246,7 @@ impl Sessions {
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let sessions = self.by_broker.values().filter(|session| !session.has_expired);
         let sessions = sessions.map(|session| session.expiry(self.timeout).0);
-        let due = sessions.chain(self.probes.values().map(|probe| probe.started + PROBE_GIVEN_UP)).min()?;
+        let due = sessions.chain(self.probes.values().map(|probe| probe.started + PROBE_RESULT_TIMEOUT)).min()?;
         Some(due.min(self.pauses.last_look() + self.timeout / 4))
     }
 
@@ -339,7 +339,7 @@ impl Sessions {
         is_overdue
     }
 
-    fn stream_broken(
+    fn on_stream_broken(
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
@@ -356,7 +356,7 @@ impl Sessions {
         }
     }
 
-    fn peer_report(
+    fn on_peer_report(
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
@@ -379,7 +379,7 @@ impl Sessions {
         effects.push(SessionEffect::Probe { probe, host: listener.host.clone(), port: listener.port });
     }
 
-    fn probed(
+    fn on_probe_result(
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
@@ -391,7 +391,7 @@ impl Sessions {
         let Some(session) = self.by_broker.get_mut(&broker.id) else { return };
         let was_heard_since = session.stream.is_some() && session.last_heard > probe.started;
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
-        let is_rejected = result == ProbeResult::Rejected && !is_other;
+        let is_rejected = result == ProbeResult::ConnectionRefused && !is_other;
         session.rejected_at = is_rejected.then(|| session.rejected_at.unwrap_or(now));
         // A process that exits also closes its stream, which starts another probe.
         let may_be_running = was_heard_since || is_rejected && session.stream.is_some();
@@ -406,7 +406,8 @@ impl Sessions {
             return;
         }
         session.has_expired = true;
-        let expiry = if result == ProbeResult::Rejected { Expiry::Rejected } else { Expiry::NoResponse };
+        let expiry =
+            if result == ProbeResult::ConnectionRefused { Expiry::ConnectionRefused } else { Expiry::NoResponse };
         effects.push(SessionEffect::Expire(session.reference, expiry));
     }
 }
@@ -433,7 +434,7 @@ impl Session {
     /// When and why the session expires. A lost host refuses probes without closing its stream.
     fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
         match self.rejected_at.is_some_and(|at| at > self.last_heard) {
-            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::Rejected),
+            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::ConnectionRefused),
             false => (self.last_heard + timeout, Expiry::Silent(timeout)),
         }
     }

@@ -143,8 +143,8 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
         effects.iter().map(|e| if let SessionEffect::Probe { port, .. } = e { *port } else { 0 }).collect();
     assert_eq!(ports, [9001, 9003, 9004]);
     assert_eq!(
-        bench.probed(5, ProbeId(0), ProbeResult::Rejected),
-        [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]
+        bench.probed(5, ProbeId(0), ProbeResult::ConnectionRefused),
+        [SessionEffect::Expire(reference(1, 10), Expiry::ConnectionRefused)]
     );
     assert_eq!(
         bench.probed(100, ProbeId(1), ProbeResult::NoResponse),
@@ -176,7 +176,9 @@ fn a_broken_stream_alone_does_not_expire_the_session() {
 
 #[test]
 fn a_broken_stream_and_a_failed_probe_expire_the_session() {
-    for (result, expiry) in [(ProbeResult::Rejected, Expiry::Rejected), (ProbeResult::NoResponse, Expiry::NoResponse)] {
+    for (result, expiry) in
+        [(ProbeResult::ConnectionRefused, Expiry::ConnectionRefused), (ProbeResult::NoResponse, Expiry::NoResponse)]
+    {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
         bench.hear(100, 7, reference(1, 10));
         let probe = only_probe(&bench.broken(150, 7));
@@ -194,7 +196,7 @@ fn a_probe_is_ignored_after_a_heartbeat_or_a_new_registration() {
 
     let probe = only_probe(&bench.broken(300, 8));
     bench.image.replay_record(&MetadataRecord::RegisterBroker(broker(1, 60, BrokerState::Unfenced)));
-    assert_eq!(bench.probed(310, probe, ProbeResult::Rejected), []);
+    assert_eq!(bench.probed(310, probe, ProbeResult::ConnectionRefused), []);
 }
 
 #[test]
@@ -211,31 +213,31 @@ fn a_peers_report_only_starts_a_probe() {
     assert_eq!(bench.probed(350, probe, ProbeResult::NoResponse), []);
     // A refused probe alone may be due to a wrong advertised port.
     let probe = only_probe(&bench.step(400, report));
-    assert_eq!(bench.probed(400, probe, ProbeResult::Rejected), []);
+    assert_eq!(bench.probed(400, probe, ProbeResult::ConnectionRefused), []);
     let probe = only_probe(&bench.broken(400, 7));
     assert_eq!(
-        bench.probed(401, probe, ProbeResult::Rejected),
-        [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]
+        bench.probed(401, probe, ProbeResult::ConnectionRefused),
+        [SessionEffect::Expire(reference(1, 10), Expiry::ConnectionRefused)]
     );
 }
 
 #[test]
-fn a_rejected_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
+fn a_failed_probe_with_an_open_stream_fences_unless_a_heartbeat_follows() {
     for is_running in [false, true] {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
         bench.probed(1, ProbeId(0), ProbeResult::Responded);
         bench.hear(100, 7, reference(1, 10));
         let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
         let probe = only_probe(&bench.step(150, report.clone()));
-        assert_eq!(bench.probed(151, probe, ProbeResult::Rejected), []);
+        assert_eq!(bench.probed(151, probe, ProbeResult::ConnectionRefused), []);
         if is_running {
             bench.hear(200, 7, reference(1, 10));
             let probe = only_probe(&bench.step(250, report));
-            assert_eq!(bench.probed(251, probe, ProbeResult::Rejected), []);
+            assert_eq!(bench.probed(251, probe, ProbeResult::ConnectionRefused), []);
             assert_eq!(bench.tick(1199), [], "a wrong advertised port does not shorten the session");
         } else {
             assert_eq!(bench.tick(399), []);
-            assert_eq!(bench.tick(400), [SessionEffect::Expire(reference(1, 10), Expiry::Rejected)]);
+            assert_eq!(bench.tick(400), [SessionEffect::Expire(reference(1, 10), Expiry::ConnectionRefused)]);
         }
     }
 }
@@ -417,7 +419,7 @@ fn a_probe_without_a_result_is_treated_as_failed() {
 }
 
 #[test]
-fn brokers_are_as_far_as_their_last_heartbeats_said() {
+fn broker_positions_come_from_the_last_heartbeats() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced), (2, 11, BrokerState::Unfenced)]);
     assert_eq!(bench.sessions.positions(at(0)), [], "nobody was heard yet");
     bench.hear(100, 7, reference(1, 10));

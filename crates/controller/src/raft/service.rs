@@ -228,7 +228,7 @@ impl raft_server::Raft for RaftService {
             JoinOutcome::Rejected(reason) => return Err(Status::already_exists(reason)),
         };
         if joined && request.wants_vote {
-            self.quorum.grant_vote(&node).await.map_err(|rejection| Status::unavailable(rejection.message))?;
+            self.quorum.promote_to_voter(&node).await.map_err(|rejection| Status::unavailable(rejection.message))?;
         }
         Ok(Response::new(pb::JoinReply { cluster_id, joined, leader }))
     }

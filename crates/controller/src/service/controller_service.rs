@@ -84,7 +84,7 @@ impl ControllerService {
             return Ok(());
         }
         let ours = self.cluster_id().unwrap_or_default();
-        Err(Status::failed_precondition(foreign("this broker", cluster_id, &ours)))
+        Err(Status::failed_precondition(cluster_mismatch_message("this broker", cluster_id, &ours)))
     }
 
     fn leader_address(&self) -> Option<String> {
@@ -100,14 +100,14 @@ impl ControllerService {
         limit: Duration,
     ) -> Result<(decide::Reply, u64), Status> {
         let request = request.map_err(|e| reply::malformed(&e))?;
-        let (response, responded) = oneshot::channel::<RequestResult>();
+        let (response, receiver) = oneshot::channel::<RequestResult>();
         self.inputs.try_send(Input::Request { request, response }).map_err(|rejected| match rejected {
             mpsc::error::TrySendError::Full(_) => {
                 Status::resource_exhausted("too many requests wait for the controller")
             }
             mpsc::error::TrySendError::Closed(_) => reply::not_active(None),
         })?;
-        match tokio::time::timeout(limit, responded).await {
+        match tokio::time::timeout(limit, receiver).await {
             Ok(Ok(Ok(decided))) => Ok(decided),
             Ok(Ok(Err(reason))) => Err(reply::not_decided(reason, self.leader_address().as_deref())),
             Ok(Err(_)) => Err(Status::aborted("the controller stopped before it responded")),
@@ -133,7 +133,11 @@ impl controller_server::Controller for ControllerService {
             let ours = self.cluster_id().unwrap_or_default();
             return Ok(Response::new(pb::RegisterBrokerReply {
                 error_code: ErrorCode::InconsistentClusterId.code().into(),
-                error_message: foreign(&format!("broker {}", sender.broker_id), &sender.cluster_id, &ours),
+                error_message: cluster_mismatch_message(
+                    &format!("broker {}", sender.broker_id),
+                    &sender.cluster_id,
+                    &ours,
+                ),
                 broker_epoch: -1,
                 cluster_id: String::new(),
             }));
@@ -162,7 +166,7 @@ impl controller_server::Controller for ControllerService {
     async fn watch_metadata(&self, request: Request<pb::WatchMetadataRequest>) -> Result<Response<Updates>, Status> {
         let request = request.into_inner();
         self.check_cluster(&request.cluster_id)?;
-        let (updates, receiver) = mpsc::channel(watcher::UPDATES_LIMIT);
+        let (updates, receiver) = mpsc::channel(watcher::MAX_QUEUED_UPDATES);
         self.feeders.spawn(boxed(watcher::feed_watcher(self.quorum.clone(), request, updates)));
         Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
@@ -233,11 +237,11 @@ impl controller_server::Controller for ControllerService {
         request: Request<pb::CheckDeletionRequest>,
     ) -> Result<Response<pb::CheckDeletionReply>, Status> {
         self.check(request.get_ref().sender.as_ref())?;
-        let (response, responded) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
         self.inputs
             .try_send(Input::CheckDeletion(request.into_inner(), response))
             .map_err(|_| Status::resource_exhausted("too many requests wait for the controller"))?;
-        responded.await.map(Response::new).map_err(|_| reply::not_active(self.leader_address().as_deref()))
+        receiver.await.map(Response::new).map_err(|_| reply::not_active(self.leader_address().as_deref()))
     }
 
     async fn forward(&self, request: Request<pb::ForwardRequest>) -> Result<Response<pb::ForwardReply>, Status> {
@@ -248,7 +252,7 @@ impl controller_server::Controller for ControllerService {
             return Err(reply::not_active(self.leader_address().as_deref()));
         }
         let peer = extensions.get::<Caller>().ok_or_else(|| Status::unauthenticated("the caller is not named"))?;
-        if let Err(error) = forwarded_caller::settle(&self.quorum.authorizer, peer, &mut request) {
+        if let Err(error) = forwarded_caller::resolve_principal(&self.quorum.authorizer, peer, &mut request) {
             return Ok(Response::new(reply::not_forwarded(error)));
         }
         if let Some(response) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
@@ -280,7 +284,7 @@ impl controller_server::Controller for ControllerService {
         let request = request.into_inner();
         self.check(request.sender.as_ref())?;
         let (decided, version) = self.decide(released::administer(&request), limit(request.timeout_ms)).await?;
-        released::administered(decided, version, released::item_names(&request)).map(Response::new)
+        released::administer_reply(decided, version, released::item_names(&request)).map(Response::new)
     }
 
     async fn describe_quorum(
@@ -300,7 +304,7 @@ impl controller_server::Controller for ControllerService {
                 voter: member.is_voter,
                 last_log_index: member.last_log_index,
                 directory_id: raftsman_rpc::id_bytes(member.node.directory_id.0),
-                ms_since_response: self.quorum.contact(member).responded.map(|at| millis(at.elapsed())),
+                ms_since_response: self.quorum.contact(member).responded_at.map(|at| millis(at.elapsed())),
                 ms_since_caught_up: self.quorum.contact(member).caught_up.map(|at| millis(at.elapsed())),
             })
             .chain(absent.iter().map(|(id, address)| pb::QuorumMember {
@@ -334,7 +338,7 @@ fn limit(timeout_ms: u32) -> Duration {
 }
 
 /// The message for a broker of another cluster.
-fn foreign(who: &str, theirs: &str, ours: &str) -> String {
+fn cluster_mismatch_message(who: &str, theirs: &str, ours: &str) -> String {
     format!(
         "{who} belongs to cluster {theirs} (meta.properties), the controller to cluster {ours}: check controller.quorum.voters and \
          controller.quorum.bootstrap.servers. If the other controllers lost their disks and formed a new cluster, stop them \

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raftsman_metadata::{CLOCK_SKEW_MAX_MS, MetadataImage, Suspensions, features};
+use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features};
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
@@ -48,7 +48,7 @@ fn compare(mut offsets: Vec<i64>, expected: usize) -> Clocks {
     offsets.sort_unstable();
     let group_from = |first: usize| {
         let rest = &offsets[first..];
-        &rest[..rest.partition_point(|offset| offset.abs_diff(rest[0]) <= CLOCK_SKEW_MAX_MS)]
+        &rest[..rest.partition_point(|offset| offset.abs_diff(rest[0]) <= MAX_CLOCK_SKEW_MS)]
     };
     match (0..offsets.len()).map(group_from).max_by_key(|group| group.len()) {
         Some(group) if 2 * group.len() <= offsets.len() => Clocks::Split,
@@ -77,7 +77,7 @@ impl DeletionMonitor {
     }
 
     /// Records the clocks of the other voters. `own` is this node's clock.
-    pub fn voters_surveyed(
+    pub fn record_voter_clocks(
         &mut self,
         (now, own): (MonotonicTime, WallTime),
         image: &MetadataImage,
@@ -106,7 +106,7 @@ impl DeletionMonitor {
         };
         let skews = self.offsets.iter().filter_map(|(id, (offset, _))| {
             let ahead_ms = offset.saturating_sub(reference?);
-            (ahead_ms.unsigned_abs() > CLOCK_SKEW_MAX_MS).then_some(pb::ClockSkew { node_id: id.0, ahead_ms })
+            (ahead_ms.unsigned_abs() > MAX_CLOCK_SKEW_MS).then_some(pb::ClockSkew { node_id: id.0, ahead_ms })
         });
         let suspensions = suspensions_to_pb(suspensions);
         let skews = skews.collect();
@@ -126,7 +126,7 @@ impl DeletionMonitor {
         let Some(voters) = &self.voters else { return };
         // A wrong clock must not become the majority because the nodes that contradict it have stopped.
         let is_fresh = |read_at: MonotonicTime| now.since(read_at) < READING_LIFETIME;
-        let agrees = |offset: i64| self.last_majority.is_some_and(|last| last.abs_diff(offset) <= CLOCK_SKEW_MAX_MS);
+        let agrees = |offset: i64| self.last_majority.is_some_and(|last| last.abs_diff(offset) <= MAX_CLOCK_SKEW_MS);
         let is_disputed = self.offsets.values().any(|(offset, read_at)| is_fresh(*read_at) && !agrees(*offset));
         let is_member = |id: &BrokerId| voters.contains(id) || image.broker(*id).is_some();
         self.offsets.retain(|id, (_, read_at)| is_fresh(*read_at) || (is_disputed && is_member(id)));
@@ -150,7 +150,7 @@ impl DeletionMonitor {
     /// would make a deleted topic expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
         let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
-        last.filter(|majority| majority.0.abs_diff(own.0) > CLOCK_SKEW_MAX_MS).unwrap_or(own)
+        last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)
     }
 
     /// Whether deleted topics and delegation tokens may expire. Only brokers store suspensions, so
@@ -160,7 +160,7 @@ impl DeletionMonitor {
             Some(suspensions) => suspensions.unconfirmed().next().is_none(),
             None => reporting_brokers(image).next().is_none(),
         };
-        is_clear && self.majority_time(now).is_some_and(|majority| majority.0.abs_diff(own.0) <= CLOCK_SKEW_MAX_MS)
+        is_clear && self.majority_time(now).is_some_and(|majority| majority.0.abs_diff(own.0) <= MAX_CLOCK_SKEW_MS)
     }
 }
 
@@ -203,7 +203,7 @@ mod tests {
         let request = pb::CheckDeletionRequest::default();
         assert_eq!(monitor.check(wrong, &image, &request).majority_time_ms, None, "the voters were not asked yet");
         let voters = [(BrokerId(2), Some(right.1)), (BrokerId(3), Some(right.1))].into();
-        monitor.voters_surveyed(wrong, &image, &voters);
+        monitor.record_voter_clocks(wrong, &image, &voters);
         assert_eq!(monitor.check(wrong, &image, &request).skews, [pb::ClockSkew { node_id: 1, ahead_ms: 29 * DAY }]);
         assert_eq!((monitor.may_expire(wrong, &image), monitor.trusted_time(wrong)), (false, right.1));
         assert!(monitor.may_expire(right, &image));
@@ -232,7 +232,7 @@ mod tests {
             let now = MonotonicTime::from_millis(step * 600_000);
             let time = |days: i64| WallTime(days * DAY + millis(now));
             let (clocks, others) = ((now, time(own)), others.map(|days| days.map(time)));
-            monitor.voters_surveyed(clocks, &image, &[BrokerId(2), BrokerId(3)].into_iter().zip(others).collect());
+            monitor.record_voter_clocks(clocks, &image, &[BrokerId(2), BrokerId(3)].into_iter().zip(others).collect());
             assert_eq!(monitor.check(clocks, &image, &request).skews.is_empty(), may_expire, "{step}");
             let outcome = (monitor.may_expire(clocks, &image), monitor.trusted_time(clocks));
             assert_eq!(outcome, (may_expire, time(trusted)), "{step}");

@@ -243,7 +243,9 @@ impl Driver {
                 self.step(Event::Session(event));
             }
             Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
-            Input::Clocks(clocks) => self.deletion.voters_surveyed(self.clocks(), &self.quorum.feed().image(), &clocks),
+            Input::Clocks(clocks) => {
+                self.deletion.record_voter_clocks(self.clocks(), &self.quorum.feed().image(), &clocks)
+            }
             Input::CheckDeletion(request, response) => {
                 if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
                     // The request may have been cancelled.
@@ -329,7 +331,7 @@ impl Driver {
             // Brokers are assumed to be about as far away as controllers.
             let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
                 Dial::Connected => ProbeResult::Responded,
-                Dial::Rejected => ProbeResult::Rejected,
+                Dial::ConnectionRefused => ProbeResult::ConnectionRefused,
                 Dial::NoResponse => ProbeResult::NoResponse,
             };
             // Sending fails only during shutdown.

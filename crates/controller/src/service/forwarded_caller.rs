@@ -10,7 +10,11 @@ use crate::decide::RequestError;
 ///
 /// # Errors
 /// The sender relies on this controller to authorize the caller, but this controller has no authorizer.
-pub(super) fn settle(authorizer: &Authorizer, peer: &Caller, request: &mut ForwardRequest) -> Result<(), RequestError> {
+pub(super) fn resolve_principal(
+    authorizer: &Authorizer,
+    peer: &Caller,
+    request: &mut ForwardRequest,
+) -> Result<(), RequestError> {
     if request.needs_authorizer && !authorizer.is_configured() {
         let message = "The active controller cannot authorize the client: set authorizer.class.name on all controllers, as on \
              the node that received the request.";
@@ -37,7 +41,7 @@ mod tests {
         let principal = |authorizer: &Authorizer, principal: &str, needs_authorizer| {
             let mut request =
                 ForwardRequest { principal: principal.to_owned(), needs_authorizer, ..Default::default() };
-            settle(authorizer, &peer, &mut request).ok()?;
+            resolve_principal(authorizer, &peer, &mut request).ok()?;
             Some(caller_from_pb(&request).unwrap().principal.to_string())
         };
         let standard = Authorizer::standard(AuthorizerSettings::default());

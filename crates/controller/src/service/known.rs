@@ -18,7 +18,7 @@ const RESOLVE_EVERY: Duration = Duration::from_secs(30);
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keeps the known addresses up to date with all controllers and registered brokers.
-pub(crate) async fn know_members(quorum: Arc<Quorum>, limiter: Arc<ControllerLimiter>) {
+pub(crate) async fn track_member_addresses(quorum: Arc<Quorum>, limiter: Arc<ControllerLimiter>) {
     let mut addresses = Addresses::new();
     loop {
         let hosts = quorum.hosts();

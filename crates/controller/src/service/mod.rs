@@ -27,7 +27,7 @@ mod watch;
 
 pub(crate) use controller_service::ControllerService;
 pub(crate) use driver::{Driver, Input};
-pub(crate) use known::know_members;
+pub(crate) use known::track_member_addresses;
 pub(crate) use load_figures::LoadSurvey;
 pub(crate) use running_notice::RunningNotice;
 pub(crate) use survey::survey_while_leading;

@@ -67,7 +67,7 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
 }
 
 #[tokio::test]
-async fn methods_are_served_only_with_the_right_to_act_as_the_cluster() {
+async fn grpc_methods_require_cluster_action() {
     let (quorum, _home) = denying(Operation::ClusterAction).await;
     let controller =
         ControllerService::server(quorum.clone(), quorum.watch_state(), mpsc::channel(1).0, Handle::current());
@@ -93,7 +93,7 @@ async fn methods_are_served_only_with_the_right_to_act_as_the_cluster() {
 }
 
 #[tokio::test]
-async fn voters_are_changed_only_with_the_right_to_alter_the_cluster() {
+async fn voter_changes_require_alter_on_the_cluster() {
     let (quorum, _home) = denying(Operation::Alter).await;
     // The requests name another cluster, so that those that are allowed end at the next check.
     let add = AddRaftVoterRequest { cluster_id: Some("other".into()), ..Default::default() };

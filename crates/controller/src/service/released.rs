@@ -150,7 +150,7 @@ fn result(code: i16, message: Option<&Str>, name: &str) -> pb::OperationResult {
 }
 
 /// One result for each item. An error for the whole request applies to each.
-pub(super) fn administered(
+pub(super) fn administer_reply(
     reply: Reply,
     version: u64,
     names: Vec<String>,

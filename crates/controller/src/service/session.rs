@@ -13,7 +13,7 @@ use super::reply;
 use crate::heartbeat::{SessionEvent, StreamId};
 
 /// The maximum number of heartbeat responses that are queued for a broker.
-const REPLIES_LIMIT: usize = 16;
+const MAX_QUEUED_REPLIES: usize = 16;
 
 pub(super) type Replies = Pin<Box<dyn Stream<Item = Result<pb::BrokerHeartbeatReply, Status>> + Send>>;
 
@@ -25,12 +25,12 @@ pub(super) async fn open(
     inputs: mpsc::Sender<Input>,
     ended: impl Fn() -> Status + Send + 'static,
 ) -> Result<Replies, Status> {
-    let (replies, responses) = mpsc::channel(REPLIES_LIMIT);
+    let (replies, responses) = mpsc::channel(MAX_QUEUED_REPLIES);
     let (open, closed) = oneshot::channel();
     inputs.send(Input::StreamOpened { stream, replies, open }).await.map_err(|_| reply::not_active(None))?;
     tokio::spawn(boxed(async move {
         tokio::select! {
-            () = carry(stream, heartbeats, &inputs) => {}
+            () = forward_heartbeats(stream, heartbeats, &inputs) => {}
             // The driver has closed the stream.
             _ = closed => {}
         }
@@ -43,7 +43,11 @@ pub(super) async fn open(
 }
 
 /// Passes heartbeats on until the broker ends the stream or sends a malformed one.
-async fn carry(stream: StreamId, mut heartbeats: Streaming<pb::BrokerHeartbeat>, inputs: &mpsc::Sender<Input>) {
+async fn forward_heartbeats(
+    stream: StreamId,
+    mut heartbeats: Streaming<pb::BrokerHeartbeat>,
+    inputs: &mpsc::Sender<Input>,
+) {
     while let Ok(Some(message)) = heartbeats.message().await {
         let heartbeat = match convert::heartbeat(&message) {
             Ok(heartbeat) => heartbeat,

@@ -9,12 +9,12 @@ use tonic::Status;
 use super::reply;
 use crate::raft::{FeedRead, Quorum, snapshot_parts};
 
-const BATCHES_AT_ONCE: usize = 64;
+const MAX_BATCHES_PER_READ: usize = 64;
 /// How long a watcher that is ahead of this controller waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum number of updates that are queued for a watcher.
-pub(super) const UPDATES_LIMIT: usize = 4;
+pub(super) const MAX_QUEUED_UPDATES: usize = 4;
 
 /// Sends updates to a watcher, starting with the version that it has. Ends when the watcher does,
 /// or when this controller's store stalls: then only other controllers get new entries.
@@ -33,13 +33,13 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
     let mut versions = feed.watch_version();
     loop {
         versions.mark_unchanged();
-        let sent = match feed.read_from(version, BATCHES_AT_ONCE) {
+        let sent = match feed.read_from(version, MAX_BATCHES_PER_READ) {
             FeedRead::Batches(batches) => send_batches(batches, &updates, &mut version).await,
             FeedRead::Snapshot(image) => send_snapshot(*image, &updates, &mut version).await,
             FeedRead::UpToDate => tokio::select! {
                 changed = versions.changed() => changed.is_ok(),
                 () = updates.closed() => false,
-                () = stalls(&mut stalled) => {
+                () = wait_for_stall(&mut stalled) => {
                     // The watcher or the controller may be gone.
                     let _ = updates.try_send(Err(reply::not_active(None)));
                     false
@@ -75,7 +75,7 @@ async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<()
 }
 
 /// Returns when the store stalls or the controller is gone.
-async fn stalls(stalled: &mut watch::Receiver<bool>) {
+async fn wait_for_stall(stalled: &mut watch::Receiver<bool>) {
     let _ = stalled.wait_for(|stalled| *stalled).await;
 }
 

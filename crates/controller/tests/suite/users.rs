@@ -59,7 +59,7 @@ fn one_controller_is_silent() -> Controllers {
 }
 
 #[test]
-fn each_user_of_a_request_is_changed_or_rejected_automatically() {
+fn each_user_of_a_request_is_changed_or_rejected_independently() {
     let mut world = World::new(ClusterSettings::default());
     let long = "z".repeat(1025);
     let set =

@@ -142,16 +142,16 @@ impl Machine for Groups {
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),
-            Input::Timer(group_id, Timer::Member(id, wait)) => self.member_timer_due(ctx, &group_id, &id, wait),
+            Input::Timer(group_id, Timer::Member(id, wait)) => self.on_member_timer(ctx, &group_id, &id, wait),
             Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &group_id),
-            Input::Timer(group_id, timer) => self.timer_due(ctx, &group_id, &timer),
+            Input::Timer(group_id, timer) => self.on_classic_timer(ctx, &group_id, &timer),
             Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, topics),
-            Input::TopicsChanged(image) => self.topics_changed(ctx, image),
+            Input::TopicsChanged(image) => self.on_topics_changed(ctx, image),
             Input::CallResult(CallResult::TopicsCreated { group_id, failure }) => {
-                self.topics_created(ctx, &group_id, failure)
+                self.on_topics_created(ctx, &group_id, failure)
             }
             Input::CallResult(CallResult::SharePartitionsInitialized(done)) => {
-                self.share_partitions_initialized(ctx, done)
+                self.on_share_partitions_initialized(ctx, done)
             }
         }
     }
@@ -246,11 +246,11 @@ impl Groups {
     /// Builds a group's in-memory state from what is stored. Members start with a full session.
     fn load_group(&mut self, ctx: &mut EventContext<'_>, id: &Str, stored: &StoredGroup) {
         if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
-            self.expect_members(ctx, id, group);
+            self.start_consumer_timers(ctx, id, group);
         } else if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
-            self.expect_share_members(ctx, id, group);
+            self.start_share_timers(ctx, id, group);
         } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
-            self.expect_streams_members(ctx, id, group);
+            self.start_streams_timers(ctx, id, group);
         } else if let Some(metadata) = &stored.metadata {
             self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, ctx));
         }
@@ -258,7 +258,7 @@ impl Groups {
 
     /// Takes new metadata; members learn of it with their next heartbeats. The first image after
     /// loading brings the groups' own settings, so sessions are restarted with those.
-    fn topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
+    fn on_topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
         if !std::mem::replace(&mut self.has_image, true) {
@@ -268,26 +268,26 @@ impl Groups {
         }
     }
 
-    fn member_timer_due(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
-        ctx.judge_by([Subject::Members(group_id.clone())]);
+    fn on_member_timer(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
+        ctx.depend_on([Subject::Members(group_id.clone())]);
         self.member_timers.cancel(ctx.deadlines, MemberOf(group_id, member_id), wait);
         if streams::streams_group(ctx.state, group_id).is_some() {
-            self.streams_member_late(ctx, group_id, member_id, wait);
+            self.expire_streams_member(ctx, group_id, member_id, wait);
         } else if consumer::consumer_group(ctx.state, group_id).is_some() {
-            self.consumer_member_late(ctx, group_id, member_id, wait);
+            self.expire_consumer_member(ctx, group_id, member_id, wait);
         } else {
-            self.share_session_ended(ctx, group_id, member_id);
+            self.expire_share_member(ctx, group_id, member_id);
         }
     }
 
-    fn timer_due(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, timer: &Timer) {
-        ctx.judge_by([Subject::Members(group_id.clone())]);
+    fn on_classic_timer(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, timer: &Timer) {
+        ctx.depend_on([Subject::Members(group_id.clone())]);
         let Some(group) = self.classic.get_mut(group_id) else { return };
         match timer {
-            Timer::Join => group.join_timer_due(ctx),
-            Timer::Sync => group.sync_timer_due(ctx),
-            Timer::Session(member_id) => group.session_timer_due(ctx, member_id),
-            Timer::Pending(member_id) => group.pending_timer_due(ctx, member_id),
+            Timer::Join => group.on_join_timeout(ctx),
+            Timer::Sync => group.on_sync_timeout(ctx),
+            Timer::Session(member_id) => group.on_session_timeout(ctx, member_id),
+            Timer::Pending(member_id) => group.on_pending_timeout(ctx, member_id),
             Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics => {}
         }
         self.forget_if_vacant(ctx.state, group_id);

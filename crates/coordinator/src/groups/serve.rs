@@ -31,9 +31,9 @@ impl Groups {
         }
         if let Some(group_id) = request.group_id() {
             if request.reads_offsets() {
-                ctx.judge_by([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
+                ctx.depend_on([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
             } else {
-                ctx.judge_by([Subject::Members(group_id.clone())]);
+                ctx.depend_on([Subject::Members(group_id.clone())]);
             }
         }
         let before = self.classic_before(request);
@@ -87,7 +87,7 @@ impl Groups {
             }
             Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(ctx, origin, group_id),
             Request::ListGroups => {
-                ctx.judge_by_all();
+                ctx.depend_on_all();
                 ctx.reply(origin.request, Reply::ListGroups(Ok(self.list(ctx.stored))));
             }
             Request::DeleteGroup(group_id) => self.delete(ctx, origin, group_id),
@@ -106,8 +106,8 @@ impl Groups {
                 let mut draft = Draft::of(&request.group_id, Some(group));
                 draft.dissolve();
                 draft.records.into_iter().for_each(|record| ctx.write_remembered(record));
-            } else if self.becomes_classic_group(ctx, request, group) {
-                is_outdated = !group.can_go_on_with(request);
+            } else if self.maybe_downgrade_on_join(ctx, request, group) {
+                is_outdated = !group.can_replace_without_rebalance(request);
             } else {
                 return self.join_consumer_group(ctx, origin, request, group, random);
             }

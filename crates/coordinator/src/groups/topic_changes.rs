@@ -32,7 +32,7 @@ impl TopicChanges {
     }
 
     /// Whether a group has to check its topics. `reads_any` says whether it reads one of the names.
-    pub fn concern(&mut self, group_id: &str, reads_any: impl FnOnce(&[Arc<str>]) -> bool) -> bool {
+    pub fn needs_check(&mut self, group_id: &str, reads_any: impl FnOnce(&[Arc<str>]) -> bool) -> bool {
         let Some(checked) = self.checked.get_mut(group_id) else { return true };
         let unchecked = &self.names[std::mem::replace(checked, self.names.len())..];
         let is_concerned = !unchecked.is_empty() && reads_any(unchecked);

@@ -87,7 +87,7 @@ impl<M: Machine> DeferredResponses<M> {
         }
     }
 
-    pub fn committed(&mut self, write: WriteId, effects: &mut Vec<Effect<M>>) {
+    pub fn on_committed(&mut self, write: WriteId, effects: &mut Vec<Effect<M>>) {
         let write = write.min(self.last);
         if write <= self.committed {
             return;

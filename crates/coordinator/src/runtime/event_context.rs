@@ -19,7 +19,7 @@ pub struct EventContext<'a, M: Machine> {
     pub max_record_bytes: usize,
     deferred: &'a DeferredResponses<M>,
     /// The write that outgoing messages wait for, even if this step writes nothing.
-    judged_by: WriteId,
+    depends_on: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
     pub(super) records: Vec<M::Record>,
     pub(super) outgoing: Vec<(Outgoing<M>, WriteId)>,
@@ -44,7 +44,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
             deadlines,
             max_record_bytes,
             deferred,
-            judged_by: WriteId::default(),
+            depends_on: WriteId::default(),
             transaction: None,
             records: Vec::new(),
             outgoing: Vec::new(),
@@ -55,18 +55,18 @@ impl<'a, M: Machine> EventContext<'a, M> {
 
     /// Names the subjects that the following responses and calls depend on. They wait until the last write to any of
     /// these is committed.
-    pub fn judge_by<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
-        self.judged_by = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
+    pub fn depend_on<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
+        self.depends_on = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
     }
 
     /// The following responses and calls depend on everything in the partition.
-    pub fn judge_by_all(&mut self) {
-        self.judged_by = self.deferred.last_write();
+    pub fn depend_on_all(&mut self) {
+        self.depends_on = self.deferred.last_write();
     }
 
     /// Responds to a request when the records of this step, and all that the response depends on, are committed.
     pub fn reply(&mut self, request: RequestId, reply: M::Reply) {
-        self.outgoing.push((Outgoing::Reply(request, reply), self.judged_by));
+        self.outgoing.push((Outgoing::Reply(request, reply), self.depends_on));
     }
 
     /// Sends a request to another broker once the records that it depends on are committed. The machine expects a
@@ -79,7 +79,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
     /// Like `call`, but the machine does not rely on a response: if the log rejects this step's records, the request is
     /// not sent, and a timer notices that.
     pub fn call_if_written(&mut self, call: M::Call) {
-        self.outgoing.push((Outgoing::Call(call), self.judged_by));
+        self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }
 
     /// Tells the operator about an incident, unless the log rejects this step's records.

@@ -145,10 +145,10 @@ impl<M: Machine> Shard<M> {
             Event::CallResult(response) => Input::CallResult(response),
             Event::Tick => return self.tick(now, rng, effects),
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
-            Event::Appended => return self.appended(effects),
-            Event::NotAppended(error) => return self.not_appended(now, error, effects),
-            Event::Committed(write) => return self.deferred.committed(write, effects),
-            Event::Abandoned(error) => return self.abandoned(error, effects),
+            Event::Appended => return self.on_appended(effects),
+            Event::NotAppended(error) => return self.on_not_appended(now, error, effects),
+            Event::Committed(write) => return self.deferred.on_committed(write, effects),
+            Event::Abandoned(error) => return self.on_abandoned(error, effects),
         };
         self.run(now, effects, |machine, ctx| machine.step(ctx, input, rng));
     }
@@ -184,7 +184,7 @@ impl<M: Machine> Shard<M> {
         self.in_flight = Some(InFlight { transaction, records, outgoing, incidents, is_ahead });
     }
 
-    fn appended(&mut self, effects: &mut Vec<Effect<M>>) {
+    fn on_appended(&mut self, effects: &mut Vec<Effect<M>>) {
         let Some(InFlight { transaction, records, mut outgoing, incidents, .. }) = self.in_flight.take() else {
             return;
         };
@@ -215,7 +215,7 @@ impl<M: Machine> Shard<M> {
         self.machine.replayed(record, &mut self.deadlines);
     }
 
-    fn not_appended(&mut self, now: Now, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
+    fn on_not_appended(&mut self, now: Now, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
         let Some(InFlight { records, outgoing, is_ahead, .. }) = self.in_flight.take() else { return };
         let mut requests: Vec<RequestId> = outgoing.iter().filter_map(|(message, _)| message.request()).collect();
         if is_ahead {
@@ -236,7 +236,7 @@ impl<M: Machine> Shard<M> {
         effects.extend(requests.into_iter().map(|request| Effect::Reject { request, error }));
     }
 
-    fn abandoned(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
+    fn on_abandoned(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
         let in_flight = self.in_flight.take().into_iter().flat_map(|ctx| ctx.outgoing);
         let in_flight = in_flight.filter_map(|(message, _)| message.request());
         let waiting = in_flight.chain(self.deferred.drain()).chain(self.machine.abandon());

@@ -5,7 +5,7 @@ use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
 /// The maximum by which the unavailable offsets in one read may outnumber the available offsets.
-const MAX_PASSED_OVER: i64 = 16;
+const MAX_SKIPPED_OFFSETS: i64 = 16;
 
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,12 +53,12 @@ impl SharePartition {
         let mut left = records_max;
         let mut available = 0;
         let mut end = from;
-        let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_PASSED_OVER;
+        let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_SKIPPED_OFFSETS;
         for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
             if !is_near(first, available) {
                 return end - from;
             }
-            left = left.min(suspects(limits.deliveries, span.deliveries, span.together).unwrap_or(left));
+            left = left.min(redelivery_batch_limit(limits.deliveries, span.deliveries, span.together).unwrap_or(left));
             let count = left.min(span.last - first + 1);
             left -= count;
             available += count;
@@ -77,12 +77,12 @@ impl SharePartition {
         &mut self,
         now: MonotonicTime,
         limits: &Limits,
-        wish: AcquireRequest<'_>,
+        request: AcquireRequest<'_>,
         from: Offset,
         found: &[BatchRange],
     ) -> Vec<Acquired> {
         let mut taken = Acquisition { records: Vec::new(), count: 0, left: None };
-        let status = Status::Acquired { member: wish.member.clone(), until: now + limits.lock };
+        let status = Status::Acquired { member: request.member.clone(), until: now + limits.lock };
         let mut next = from.max(self.start);
         for batch in found.iter().filter(|batch| batch.last >= from) {
             if batch.last < next {
@@ -95,11 +95,11 @@ impl SharePartition {
                 self.finish_unseen(first, batch.last);
                 continue;
             }
-            if taken.left == Some(0) || taken.count >= wish.records_max {
+            if taken.left == Some(0) || taken.count >= request.records_max {
                 break;
             }
-            self.take_again(first, batch.last, limits, wish, &status, &mut taken);
-            self.take_new(first, batch.last, limits, wish, &status, &mut taken);
+            self.take_again(first, batch.last, limits, request, &status, &mut taken);
+            self.take_new(first, batch.last, limits, request, &status, &mut taken);
         }
         for new in taken.records.iter().filter(|acquired| acquired.deliveries == 1) {
             self.spans.change(new.first..=new.last, |span| span.together = new.last - new.first + 1);
@@ -114,7 +114,7 @@ impl SharePartition {
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: AcquireRequest<'_>,
+        request: AcquireRequest<'_>,
         status: &Status,
         taken: &mut Acquisition,
     ) {
@@ -125,13 +125,13 @@ impl SharePartition {
             .map(|(first, last, span)| (first, last, span.deliveries, span.together))
             .collect();
         for (first, last, before, together) in available {
-            let few = suspects(limits.deliveries, before, together);
+            let few = redelivery_batch_limit(limits.deliveries, before, together);
             if few == Some(1) && taken.count > 0 {
                 taken.left = Some(0);
             }
             taken.left = taken.left.or(few);
-            let space = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
-            let last = last.min(first.saturating_add(space.min(taken.left.unwrap_or(i64::MAX)) - 1));
+            let remaining = if request.is_strict { request.records_max - taken.count } else { i64::MAX };
+            let last = last.min(first.saturating_add(remaining.min(taken.left.unwrap_or(i64::MAX)) - 1));
             if last < first {
                 return;
             }
@@ -140,7 +140,7 @@ impl SharePartition {
                 span.status = status.clone();
                 span.deliveries = deliveries;
             });
-            taken.add(Acquired { first, last, deliveries }, wish.batch_size);
+            taken.add(Acquired { first, last, deliveries }, request.batch_size);
             taken.left = taken.left.map(|left| left - (last - first + 1));
         }
     }
@@ -151,17 +151,17 @@ impl SharePartition {
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: AcquireRequest<'_>,
+        request: AcquireRequest<'_>,
         status: &Status,
         taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
-        let space = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
-        let last = last.min(first.saturating_add(space - 1));
+        let remaining = if request.is_strict { request.records_max - taken.count } else { i64::MAX };
+        let last = last.min(first.saturating_add(remaining - 1));
         if taken.left.is_none() && first == self.end && first <= last && self.end - self.start < limits.records {
             self.spans.push(first, Span { last, status: status.clone(), deliveries: 1, together: last - first + 1 });
             self.end = last + 1;
-            taken.add(Acquired { first, last, deliveries: 1 }, wish.batch_size);
+            taken.add(Acquired { first, last, deliveries: 1 }, request.batch_size);
         }
     }
 
@@ -190,7 +190,7 @@ impl SharePartition {
 
 /// The maximum number of records in a delivery after repeated redeliveries. Ever smaller deliveries isolate a poison
 /// record, and the last delivery has a single record. `None` while the delivery count is low.
-fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
+fn redelivery_batch_limit(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {
         Some(1)

@@ -128,7 +128,7 @@ fn offsets_without_a_record_are_finished() {
 }
 
 #[test]
-fn only_so_many_records_are_held_at_a_time() {
+fn in_flight_records_are_limited() {
     let limits = Limits { records: 4, ..LIMITS };
     let mut partition = partition();
     let member = Str::from("a");
@@ -158,7 +158,7 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
 }
 
 #[test]
-fn what_is_given_up_is_finished_when_it_was_written_elsewhere() {
+fn dead_letters_are_archived_after_they_are_written() {
     let limits = Limits { keeps_dead_letters: true, ..LIMITS };
     let mut partition = partition();
     acquire(&mut partition, "a", 50, &[(10, 19)]);

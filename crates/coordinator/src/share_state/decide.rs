@@ -9,9 +9,9 @@ use super::{Action, Change, Record, Reply, Request, State, Stored, Value};
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
     let stored = state.get(&request.key);
     let next = match &request.action {
-        Action::Initialize { state_epoch, start } => initialized(stored, *state_epoch, *start),
+        Action::Initialize { state_epoch, start } => decide_initialize(stored, *state_epoch, *start),
         Action::Read { leader_epoch } => read(stored, *leader_epoch),
-        Action::Write(change) => written(stored, change),
+        Action::Write(change) => decide_write(stored, change),
         Action::Summarize => return (Vec::new(), Ok(stored.cloned())),
         Action::Rewrite => match stored {
             Some(stored) => Ok((**stored).clone()),
@@ -39,7 +39,7 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
     (vec![Record { key: request.key.clone(), value: Value::Snapshot(Arc::clone(&next)) }], Ok(Some(next)))
 }
 
-fn initialized(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64) -> Result<Stored, ErrorCode> {
+fn decide_initialize(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64) -> Result<Stored, ErrorCode> {
     let before = stored.map_or_else(Stored::default, |stored| (**stored).clone());
     if before.state_epoch > state_epoch {
         return Err(ErrorCode::FencedStateEpoch);
@@ -55,7 +55,7 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
     Ok(Stored { leader_epoch, ..before })
 }
 
-fn written(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
+fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
     // A missing state was deleted after the leader read it.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if before.leader_epoch > change.leader_epoch {

@@ -176,7 +176,7 @@ impl Machine for ShareState {
     fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, ShareState>, _rng: &mut dyn Rng) {
         match input {
             Input::Request(origin, request) => {
-                ctx.judge_by([request.key.clone()]);
+                ctx.depend_on([request.key.clone()]);
                 let (records, reply) = decide::decide(ctx.state, ctx.now.wall, request);
                 ctx.write(records);
                 ctx.reply(origin.request, reply);

@@ -121,7 +121,7 @@ impl Transactions {
     }
 
     /// Reschedules the transactional id's timer at the end of a step.
-    pub(super) fn decided(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
+    pub(super) fn finish_step(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
         if let Some(activity) = self.activities.get_mut(id) {
             activity.looked_at = ctx.now.monotonic;
             self.set_timer(id, ctx.deadlines);
@@ -146,7 +146,7 @@ impl Transactions {
     }
 
     /// Cancels the retries that were scheduled in case the log rejected this record.
-    pub(super) fn written(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
+    pub(super) fn on_record_written(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         let Some(activity) = self.activities.get_mut(&record.id) else { return };
         match record.value.as_ref().map(|transaction| transaction.status) {
             Some(Status::Ending(_)) => {
@@ -164,7 +164,7 @@ impl Transactions {
     }
 
     /// Records that the id's timer has fired, and forgets an expired early commit.
-    pub(super) fn timer_came_up(&mut self, id: &Str, now: MonotonicTime) -> &mut Activity {
+    pub(super) fn on_timer_fired(&mut self, id: &Str, now: MonotonicTime) -> &mut Activity {
         let activity = self.activity(id);
         activity.wakes_at = None;
         activity.early_commit.take_if(|(_, first)| *first + EARLY_COMMIT <= now);
@@ -177,7 +177,7 @@ impl Transactions {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;
         let held = std::mem::take(&mut activity.held);
-        self.decided(ctx, id);
+        self.finish_step(ctx, id);
         held.into_iter().map(|held| held.origin.request).collect()
     }
 

@@ -36,7 +36,7 @@ pub(super) fn decide_add_partitions(
         }
     }
     let reply = match request.verify_only {
-        true => verified(stored, request),
+        true => verification_reply(stored, request),
         false => Reply::AddPartitions(
             request.partitions.iter().map(|partition| (partition.clone(), ErrorCode::None)).collect(),
         ),
@@ -53,7 +53,7 @@ pub(super) fn decide_add_partitions(
     Ok(Decision::Write(next, reply))
 }
 
-fn verified(stored: &Transaction, request: &AddPartitions) -> Reply {
+fn verification_reply(stored: &Transaction, request: &AddPartitions) -> Reply {
     let outcomes = request.partitions.iter().map(|partition| {
         let is_in = stored.status == Status::Ongoing && stored.partitions.contains(partition);
         (partition.clone(), if is_in { ErrorCode::None } else { ErrorCode::TransactionAbortable })

@@ -105,7 +105,7 @@ impl Transactions {
             return;
         }
         let Some(stored) = ctx.state.get(id) else { return };
-        ctx.judge_by([id.clone()]);
+        ctx.depend_on([id.clone()]);
         for call in stored.deferred.iter().filter_map(|markers| markers.call(id, &self.image)) {
             *self.deferred_calls.entry(id.clone()).or_default() += 1;
             ctx.call(call);
@@ -113,7 +113,7 @@ impl Transactions {
     }
 
     /// Removes the markers that are committed, and resumes the requests that waited for them.
-    pub(super) fn deferred_completed(
+    pub(super) fn on_deferred_markers_response(
         &mut self,
         ctx: &mut EventContext<'_>,
         asked: &Markers,
@@ -134,10 +134,10 @@ impl Transactions {
         }
         next.deferred.retain(|markers| !markers.partitions.is_empty());
         if next.deferred != stored.deferred {
-            ctx.judge_by([id.clone()]);
+            ctx.depend_on([id.clone()]);
             let mut current = Some(self.store(ctx, id, next));
             self.resume(ctx, id, &mut current);
-            self.decided(ctx, id);
+            self.finish_step(ctx, id);
         }
     }
 }

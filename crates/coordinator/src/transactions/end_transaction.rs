@@ -38,8 +38,8 @@ fn end_with_same_epoch(
 ) -> Decided {
     check_producer(stored, sender)?;
     match stored.status {
-        Status::Ongoing => Ok(Decision::Write(stored.ending(end, now), ended(stored.producer))),
-        Status::Ending(was) | Status::Ended(was) if was == end => Ok(Decision::Reply(ended(stored.producer))),
+        Status::Ongoing => Ok(Decision::Write(stored.ending(end, now), end_txn_reply(stored.producer))),
+        Status::Ending(was) | Status::Ended(was) if was == end => Ok(Decision::Reply(end_txn_reply(stored.producer))),
         _ => Err(ErrorCode::InvalidTxnState),
     }
 }
@@ -57,7 +57,7 @@ fn end_with_new_epoch(
         return match (was, end) {
             _ if was == end && stored.is_only_fencing() => Ok(renew_producer(stored, unused, now)),
             // The client did not get the response to its last request.
-            _ if was == end => Ok(Decision::Reply(ended(stored.successor()))),
+            _ if was == end => Ok(Decision::Reply(end_txn_reply(stored.successor()))),
             // The transaction had timed out.
             (TransactionEnd::Aborted, _) => Err(ErrorCode::ProducerFenced),
             (TransactionEnd::Committed, _) => Err(ErrorCode::InvalidTxnState),
@@ -75,7 +75,7 @@ fn end_with_new_epoch(
                 None
             };
             let next = stored.ending_with_epoch(end, next_producer_id, now);
-            let reply = ended(next.successor());
+            let reply = end_txn_reply(next.successor());
             Ok(Decision::Write(next, reply))
         }
     }
@@ -89,10 +89,10 @@ fn renew_producer(stored: &Transaction, unused: &mut UnusedIds, now: WallTime) -
     }
     let Some(id) = unused.take() else { return Decision::AwaitProducerId };
     let producer = TransactionalProducer { id, epoch: ProducerEpoch(0) };
-    Decision::Write(Transaction { producer, updated_ms: now.0, ..stored.clone() }, ended(producer))
+    Decision::Write(Transaction { producer, updated_ms: now.0, ..stored.clone() }, end_txn_reply(producer))
 }
 
-fn ended(next: TransactionalProducer) -> Reply {
+fn end_txn_reply(next: TransactionalProducer) -> Reply {
     Reply::EndTransaction(EndTxnResponse {
         producer_id: next.id.0,
         producer_epoch: next.epoch.0,

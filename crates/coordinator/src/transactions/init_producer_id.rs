@@ -30,12 +30,12 @@ pub(super) fn decide_init_producer_id(
         Status::Ending(_) => Ok(Decision::AwaitEnd),
         Status::Ongoing => Ok(Decision::EndFirst(stored.fenced(sender, now))),
         // The client did not get the response to its last request.
-        _ if is_repeated && !stored.is_only_fencing() => Ok(Decision::Reply(given(stored.producer))),
+        _ if is_repeated && !stored.is_only_fencing() => Ok(Decision::Reply(init_producer_id_reply(stored.producer))),
         _ if stored.has_last_epoch() => Ok(first_epoch(request, sender, unused, now)),
         _ => {
             let producer = stored.producer.next_epoch();
             let next = Transaction::new(producer, sender, request.transaction_timeout_ms, now);
-            Ok(Decision::Write(next, given(producer)))
+            Ok(Decision::Write(next, init_producer_id_reply(producer)))
         }
     }
 }
@@ -73,10 +73,13 @@ fn first_epoch(
 ) -> Decision {
     let Some(id) = unused.take() else { return Decision::AwaitProducerId };
     let producer = TransactionalProducer { id, epoch: ProducerEpoch(0) };
-    Decision::Write(Transaction::new(producer, sender, request.transaction_timeout_ms, now), given(producer))
+    Decision::Write(
+        Transaction::new(producer, sender, request.transaction_timeout_ms, now),
+        init_producer_id_reply(producer),
+    )
 }
 
-fn given(producer: TransactionalProducer) -> Reply {
+fn init_producer_id_reply(producer: TransactionalProducer) -> Reply {
     Reply::InitProducerId(InitProducerIdResponse {
         producer_id: producer.id.0,
         producer_epoch: producer.epoch.0,

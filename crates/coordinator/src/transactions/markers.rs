@@ -15,7 +15,7 @@ const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(20), max: Dura
 
 impl Transactions {
     /// Requests the markers, once the log has the transaction's outcome.
-    pub(super) fn ask_for_markers(
+    pub(super) fn send_markers(
         &mut self,
         ctx: &mut EventContext<'_>,
         id: &Str,
@@ -29,7 +29,7 @@ impl Transactions {
     }
 
     /// Requests the missing markers, or all of them if the progress is unknown.
-    pub(super) fn ask_again(
+    pub(super) fn retry_markers(
         &mut self,
         ctx: &mut EventContext<'_>,
         id: &Str,
@@ -59,7 +59,7 @@ impl Transactions {
         outcomes: &[(Partition, ErrorCode)],
     ) {
         let id = asked.transactional_id;
-        ctx.judge_by([id.clone()]);
+        ctx.depend_on([id.clone()]);
         let mut current = ctx.state.get(&id).cloned();
         let Some(stored) = &current else { return };
         if stored.status != Status::Ending(asked.end) || stored.producer != asked.producer {
@@ -76,7 +76,7 @@ impl Transactions {
         if is_over {
             self.end(ctx, &id, &mut current, asked.end);
         }
-        self.decided(ctx, &id);
+        self.finish_step(ctx, &id);
     }
 
     /// Records that all markers are written. If the log rejects that, the timer tries again.

@@ -100,7 +100,7 @@ impl Machine for Transactions {
             Input::Timer(id, Timer::DeferredMarkers) => self.send_deferred(ctx, &id),
             Input::CallResult(CallResult::ProducerId(id, outcome)) => self.on_producer_id_response(ctx, &id, outcome),
             Input::CallResult(CallResult::Markers(asked, outcomes)) if asked.is_deferred => {
-                self.deferred_completed(ctx, &asked, &outcomes);
+                self.on_deferred_markers_response(ctx, &asked, &outcomes);
             }
             Input::CallResult(CallResult::Markers(asked, outcomes)) => self.on_markers_response(ctx, asked, &outcomes),
             Input::TopicsChanged(image) => {
@@ -116,7 +116,7 @@ impl Machine for Transactions {
     }
 
     fn replayed(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
-        self.written(record, deadlines);
+        self.on_record_written(record, deadlines);
     }
 
     fn rejected(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {

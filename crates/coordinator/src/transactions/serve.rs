@@ -30,13 +30,13 @@ impl Transactions {
     /// Responds to a request, or holds the request until it can be decided.
     pub(super) fn serve(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request) {
         if let Request::List(filter) = request {
-            ctx.judge_by_all();
+            ctx.depend_on_all();
             return ctx.reply(origin.request, Reply::List(Ok(list(ctx.state, filter, ctx.now.wall))));
         }
         let Some(id) = request.transactional_id().filter(|id| !id.is_empty()).map(Str::detached) else {
             return ctx.reply(origin.request, request.rejection(ErrorCode::InvalidRequest));
         };
-        ctx.judge_by([id.clone()]);
+        ctx.depend_on([id.clone()]);
         let mut current = ctx.state.get(&id).cloned();
         match (request, &current) {
             (Request::Describe(_), Some(stored)) => {
@@ -50,7 +50,7 @@ impl Transactions {
             _ => {
                 let asked = OpenRequest { origin, request, came_at: ctx.now.monotonic };
                 self.decide(ctx, &id, &mut current, asked);
-                self.decided(ctx, &id);
+                self.finish_step(ctx, &id);
             }
         }
     }
@@ -62,7 +62,7 @@ impl Transactions {
         id: &Str,
         outcome: Result<ProducerId, ErrorCode>,
     ) {
-        ctx.judge_by([id.clone()]);
+        ctx.depend_on([id.clone()]);
         let activity = self.activity(id);
         activity.awaits_producer_id = false;
         match outcome {
@@ -76,7 +76,7 @@ impl Transactions {
                 }
             }
         }
-        self.decided(ctx, id);
+        self.finish_step(ctx, id);
     }
 
     /// Decides the held requests, in the order in which they came.
@@ -90,7 +90,7 @@ impl Transactions {
     fn decide(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
         let OpenRequest { origin, request, .. } = asked;
         loop {
-            match self.judge(ctx, current.as_deref(), origin, request) {
+            match self.decide_request(ctx, current.as_deref(), origin, request) {
                 Err(error) => ctx.reply(origin.request, request.rejection(error)),
                 Ok(Decision::Reply(reply)) => ctx.reply(origin.request, reply),
                 Ok(Decision::Write(next, _)) if is_too_large(ctx, id, &next) => {
@@ -126,7 +126,7 @@ impl Transactions {
         }
     }
 
-    fn judge(
+    fn decide_request(
         &mut self,
         ctx: &EventContext<'_>,
         stored: Option<&Transaction>,
@@ -165,7 +165,7 @@ impl Transactions {
                 let timeout = Duration::from_millis(next.timeout_ms.max(0).unsigned_abs().into());
                 self.activity(id).times_out_at = Some(ctx.now.monotonic + timeout);
             }
-            Status::Ending(end) => self.ask_for_markers(ctx, id, &next, end),
+            Status::Ending(end) => self.send_markers(ctx, id, &next, end),
             _ => {}
         }
         *current = Some(self.store(ctx, id, next));

@@ -31,7 +31,7 @@ impl Transactions {
                 }
                 Status::Empty | Status::Ended(_) => continue,
             }
-            loaded.decided(ctx, id);
+            loaded.finish_step(ctx, id);
         }
         schedule_expiry(ctx, None);
         loaded
@@ -39,11 +39,11 @@ impl Transactions {
 
     /// Handles the due timeouts and retries of one transactional id.
     pub(super) fn wake(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
-        ctx.judge_by([id.clone()]);
+        ctx.depend_on([id.clone()]);
         let now = ctx.now.monotonic;
         let mut current = ctx.state.get(id).cloned();
         let status = current.as_ref().map(|stored| stored.status);
-        let activity = self.timer_came_up(id, now);
+        let activity = self.on_timer_fired(id, now);
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
@@ -73,10 +73,10 @@ impl Transactions {
             (Some(Status::Ending(end)), _, Some(Some(left))) if left.is_empty() => {
                 self.end(ctx, id, &mut current, end);
             }
-            (Some(Status::Ending(end)), Some(ending), Some(left)) => self.ask_again(ctx, id, &ending, end, left),
+            (Some(Status::Ending(end)), Some(ending), Some(left)) => self.retry_markers(ctx, id, &ending, end, left),
             _ => {}
         }
-        self.decided(ctx, id);
+        self.finish_step(ctx, id);
     }
 
     /// Deletes transactional ids that have been unused for `transactional.id.expiration.ms`.

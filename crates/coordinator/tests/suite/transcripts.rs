@@ -14,12 +14,12 @@ use raftsman_coordinator::groups::{
 use raftsman_coordinator::transactions::Transactions;
 
 #[test]
-fn groups_still_go_as_they_went() {
+fn group_transcripts_match() {
     check::<Groups>("");
 }
 
 #[test]
-fn transactions_still_go_as_they_went() {
+fn transaction_transcripts_match() {
     check::<Transactions>("transactions");
 }
 

@@ -81,8 +81,8 @@ async fn ask(client: &Client) -> Disks {
         asked.spawn(async move { (id, client.describe_log_dirs(id).await) });
     }
     let mut brokers = BTreeMap::new();
-    while let Some(responded) = asked.join_next().await {
-        match responded {
+    while let Some(outcome) = asked.join_next().await {
+        match outcome {
             Ok((id, Ok(directories))) => drop(brokers.insert(id, directories)),
             Ok((id, Err(error))) => {
                 tracing::debug!(target: super::LOGGER, "the console cannot describe the log directories of broker {id}: {error}")

@@ -5,7 +5,7 @@ use bytes::BytesMut;
 use raftsman_records::BatchHeader;
 use raftsman_types::{Offset, WallTime};
 
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode};
 use crate::index::AbortedTransaction;
@@ -53,7 +53,7 @@ impl CleanedFiles<'_> {
     /// Removes the files in this state, the log file first, because the others are useless without
     /// it.
     pub(crate) fn remove(&self, state: &str) -> Result<(), StorageError> {
-        SUFFIXES.iter().rev().try_for_each(|suffix| remove_if_there(&*self.storage.fs, &self.path(suffix, state)))
+        SUFFIXES.iter().rev().try_for_each(|suffix| remove_if_exists(&*self.storage.fs, &self.path(suffix, state)))
     }
 }
 

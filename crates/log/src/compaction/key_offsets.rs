@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn takes_no_more_keys_than_fit_and_goes_on_with_known_ones() {
+    fn a_full_table_rejects_new_keys_and_updates_known_keys() {
         let mut keys = KeyOffsets::new(100 * SLOT_BYTES, 0.9, u64::MAX, &[1; 16]);
         let taken = (0..200u32).take_while(|i| keys.put(&i.to_be_bytes(), i64::from(*i))).count();
         assert_eq!((taken, keys.len()), (90, 90));

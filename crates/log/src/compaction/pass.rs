@@ -25,7 +25,7 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 /// A compaction leaves at least 1/N of the free disk space unused, for checkpoints and metadata.
-const SPARED_PART: u64 = 8;
+const FREE_SPACE_RESERVE_DIVISOR: u64 = 8;
 
 /// Throttles a compaction and can stop it.
 pub trait Throttler {
@@ -118,13 +118,13 @@ impl Compaction {
         let limits = self.limits;
         let records_max = (upto - first_dirty).max(0) as u64;
         let mut keys = KeyOffsets::new(limits.dedupe_buffer_bytes, limits.load_factor, records_max, &limits.hash_key);
-        let mut transactions = self.followed_transactions()?;
+        let mut transactions = self.load_transactions()?;
         self.end = upto;
         let dirty = self.sources.iter().filter(|source| source.facts.next_base > first_dirty);
         'segments: for source in dirty {
             let mut walk = |header: &BatchHeader, bytes: Bytes, _| -> Result<bool, CompactionError> {
-                let batch = checked(&self.storage, source, header, bytes)?;
-                let is_aborted = follow(&mut transactions, &batch).is_obsolete;
+                let batch = parse_and_check_crc(&self.storage, source, header, bytes)?;
+                let is_aborted = track_transactions(&mut transactions, &batch).is_obsolete;
                 if batch.is_control() || is_aborted || header.last_offset() < first_dirty {
                     return Ok(true);
                 }
@@ -148,13 +148,13 @@ impl Compaction {
             self.sources.iter().map(|source| source.facts).take_while(|facts| facts.base_offset < self.end).collect();
         self.groups = group_segments(&facts, &self.config);
         self.groups.reverse();
-        self.transactions = self.followed_transactions()?;
+        self.transactions = self.load_transactions()?;
         self.stats.keys = keys.len();
         self.keys = Some(keys);
         Ok(())
     }
 
-    fn followed_transactions(&self) -> Result<CleanedTransactions, CompactionError> {
+    fn load_transactions(&self) -> Result<CleanedTransactions, CompactionError> {
         let mut aborted = self.aborted_later.clone();
         for source in &self.sources {
             let entries = source.transactions.entries(&self.storage, source.facts.base_offset);
@@ -173,7 +173,7 @@ impl Compaction {
             let directory = &self.storage.directory;
             // A file system that does not report its free space fails the write instead.
             let free = self.storage.fs.space(directory).map_or(u64::MAX, |space| space.free);
-            let usable = free - free / SPARED_PART;
+            let usable = free - free / FREE_SPACE_RESERVE_DIVISOR;
             if self.size_of(group.clone()) > usable {
                 if group.len() > 1 {
                     self.groups.extend(group.rev().map(|i| i..i + 1));
@@ -262,8 +262,8 @@ impl Compaction {
         let transactions = &mut self.transactions;
         for (i, source) in sources.iter().enumerate() {
             let mut walk = |header: &BatchHeader, bytes: Bytes, ends_segment: bool| -> Result<bool, CompactionError> {
-                let batch = checked(&self.storage, source, header, bytes)?;
-                let status = follow(transactions, &batch);
+                let batch = parse_and_check_crc(&self.storage, source, header, bytes)?;
+                let status = track_transactions(transactions, &batch);
                 if let Some((writer, aborted)) = writer.as_mut().zip(status.aborted) {
                     writer.push_aborted(aborted);
                 }
@@ -294,7 +294,7 @@ impl Compaction {
 }
 
 /// Updates the transaction state with a batch and returns whether the batch is obsolete.
-fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> MarkerStatus {
+fn track_transactions(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> MarkerStatus {
     if !batch.is_control() {
         let is_obsolete = transactions.data(batch.header());
         return MarkerStatus { is_obsolete, aborted: None };
@@ -347,7 +347,7 @@ fn walk_batches(
 }
 
 /// Parses a batch and checks its CRC, because rewriting a corrupt batch would give it a valid one.
-fn checked(
+fn parse_and_check_crc(
     storage: &LogStorage,
     source: &SourceSegment,
     header: &BatchHeader,

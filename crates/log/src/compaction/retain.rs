@@ -61,7 +61,7 @@ impl RetentionRules<'_> {
                 // The CRC is right, so the client sent this malformed record. `read_keys` could not
                 // read all keys of the batch, so all of it is kept.
                 let Ok(record) = record else { return Ok(Retained::All) };
-                if is_marker || self.stays(&record, past_horizon) {
+                if is_marker || self.should_retain_record(&record, past_horizon) {
                     has_tombstone |= record.value.is_none();
                     retained.push(record);
                 }
@@ -84,7 +84,7 @@ impl RetentionRules<'_> {
         rewrite_batch(batch, &retained, horizon).map(Retained::Part)
     }
 
-    fn stays(&self, record: &Record, past_horizon: bool) -> bool {
+    fn should_retain_record(&self, record: &Record, past_horizon: bool) -> bool {
         if record.offset >= self.keys_end {
             return true;
         }

@@ -12,12 +12,12 @@ use crate::index::AbortedTransaction;
 pub(crate) struct CleanedTransactions {
     /// Aborted transactions that begin later, ordered by first offset.
     upcoming: VecDeque<AbortedTransaction>,
-    aborted: HashMap<ProducerId, AbortedUnderWay>,
+    aborted: HashMap<ProducerId, OngoingAbortedTransaction>,
     committed: HashSet<ProducerId>,
 }
 
 #[derive(Debug, Clone)]
-struct AbortedUnderWay {
+struct OngoingAbortedTransaction {
     transaction: AbortedTransaction,
     /// Whether the log still has a batch of the transaction.
     has_data: bool,
@@ -77,7 +77,7 @@ impl CleanedTransactions {
     fn advance(&mut self, offset: Offset) {
         while self.upcoming.front().is_some_and(|next| next.first_offset <= offset) {
             if let Some(transaction) = self.upcoming.pop_front() {
-                let under_way = AbortedUnderWay { transaction, has_data: false };
+                let under_way = OngoingAbortedTransaction { transaction, has_data: false };
                 self.aborted.entry(transaction.producer_id).or_insert(under_way);
             }
         }

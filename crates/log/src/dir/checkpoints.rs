@@ -85,7 +85,7 @@ impl LogDirectory {
         self.read_offsets(RECOVERY_POINTS)
     }
 
-    /// Writes the `Log::recovery_point` of every log. Call `Log::recovery_point_checkpointed` on
+    /// Writes the `Log::recovery_point` of every log. Call `Log::on_recovery_point_checkpointed` on
     /// each one afterwards.
     pub fn write_recovery_points(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(RECOVERY_POINTS, offsets)
@@ -121,7 +121,7 @@ impl LogDirectory {
     }
 
     /// Writes the `Log::compacted_upto` of every log. Call it before
-    /// `Log::recovery_point_checkpointed`: records written after a truncation must not count as
+    /// `Log::on_recovery_point_checkpointed`: records written after a truncation must not count as
     /// compacted.
     pub fn write_compacted_offsets(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(COMPACTED_OFFSETS, offsets)

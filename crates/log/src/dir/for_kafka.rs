@@ -11,7 +11,7 @@ use raftsman_types::{TopicId, TopicPartition, WallTime};
 
 use super::partitions::STRAY_SUFFIX;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
-use crate::atomic_file::{read_small, remove_if_there, write_renamed};
+use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
 use crate::error::{IoContext, LogError};
 use crate::log::base_offset_of;
 use crate::producer::without_trailer;
@@ -21,7 +21,7 @@ use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 /// parse, and loads every other subdirectory except those of its metadata topic.
 const STRAYS: &str = "__cluster_metadata-1.strays-future";
 /// How many logs are synced together. Each has a file open meanwhile.
-const TOGETHER: usize = 64;
+const LOGS_PER_SYNC: usize = 64;
 /// No log is written or served here, so no decision depends on the time.
 const NOW: WallTime = WallTime(0);
 
@@ -40,8 +40,8 @@ impl LogDirectory {
         self.hide_strays()?;
         // The stored metadata position would be wrong after a later takeover, which starts a new metadata log.
         let position = self.path.join(super::POSITION_FILE);
-        remove_if_there(&*self.fs, &position)?;
-        remove_if_there(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
+        remove_if_exists(&*self.fs, &position)?;
+        remove_if_exists(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }
@@ -110,7 +110,7 @@ impl LogDirectory {
         let mut high_watermarks = self.read_high_watermarks()?;
         let mut compacted = self.read_compacted_offsets()?;
         let mut logs = Vec::new();
-        for group in self.replicas_and_copies()?.chunks(TOGETHER) {
+        for group in self.replicas_and_copies()?.chunks(LOGS_PER_SYNC) {
             let first = logs.len();
             for replica in group {
                 let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
@@ -147,8 +147,8 @@ impl LogDirectory {
         self.write_compacted_offsets(&compacted)?;
         self.write_high_watermarks(&high_watermarks)?;
         self.write_recovery_points(&recovery_points)?;
-        for group in logs.chunks_mut(TOGETHER) {
-            group.iter_mut().try_for_each(|log| log.recovery_point_checkpointed(log.recovery_point()))?;
+        for group in logs.chunks_mut(LOGS_PER_SYNC) {
+            group.iter_mut().try_for_each(|log| log.on_recovery_point_checkpointed(log.recovery_point()))?;
             self.flush_together(group)?;
         }
         Ok(())

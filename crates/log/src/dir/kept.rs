@@ -63,7 +63,7 @@ impl LogDirectory {
 
     /// Durably renames kept partitions to live partitions with these names. Their log start offsets are
     /// checkpointed first, so that no crash brings deleted records back.
-    pub fn revive_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
+    pub fn undelete_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         // A crash may have left the offsets of another topic with the same name.
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;
         let mut starts = self.read_log_start_offsets()?;
@@ -83,7 +83,7 @@ impl LogDirectory {
 
     /// Durably renames kept partitions to ordinary deleted partitions, so that a crash during their removal cannot
     /// leave a partial replica that looks complete. Returns the new paths, skipping partitions that do not exist.
-    pub fn give_up_partitions(&self, partitions: &[KeptPartition]) -> Result<Vec<PathBuf>, DirectoryError> {
+    pub fn retire_kept_partitions(&self, partitions: &[KeptPartition]) -> Result<Vec<PathBuf>, DirectoryError> {
         let mut retired = Vec::with_capacity(partitions.len());
         for kept in partitions {
             let path = self.kept_path(kept);

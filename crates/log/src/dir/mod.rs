@@ -82,7 +82,7 @@ pub struct LogDirectory {
     /// A handle for each thread that syncs the volume, because a handle reports a failure only once.
     volumes: [Mutex<Arc<dyn Volume>>; 2],
     has_volume_failed: AtomicBool,
-    file_syncs_at_once: usize,
+    sync_parallelism: usize,
     is_case_insensitive: bool,
     journal: Arc<Journal>,
     metrics: DirectoryMetrics,
@@ -111,7 +111,7 @@ impl LogDirectory {
         let volumes = [open_volume()?, open_volume()?];
         Ok(LogDirectory {
             checkpoints: Mutex::new(()),
-            file_syncs_at_once: volumes[0].file_syncs_at_once(),
+            sync_parallelism: volumes[0].sync_parallelism(),
             volumes: volumes.map(Mutex::new),
             has_volume_failed: AtomicBool::new(false),
             is_case_insensitive: fs.exists(&path.join(LOCK_NAME.to_ascii_uppercase())).context("check", &path)?,

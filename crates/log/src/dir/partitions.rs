@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{TopicId, TopicPartition, validate_topic_name};
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError};
 use crate::fs::{DanglingLink, DirectoryEntry};
 use crate::log::{is_replica_file, read_topic_id};
@@ -190,7 +190,7 @@ impl LogDirectory {
         };
         let files: Vec<_> = entries.iter().filter(|entry| is_replica_file(entry)).collect();
         for file in files.iter().take(files_max) {
-            remove_if_there(&*self.fs, &retired.join(&file.name))?;
+            remove_if_exists(&*self.fs, &retired.join(&file.name))?;
         }
         if files.len() > files_max {
             return Ok(false);

@@ -93,7 +93,7 @@ impl LogDirectory {
         let bytes = write_all(1, false)?;
         if bytes > 0 && !self.sync_volume() {
             // The entries are written again, because only a handle opened before a write is sure to report its failure.
-            write_all(self.file_syncs_at_once, true)?;
+            write_all(self.sync_parallelism, true)?;
         }
         Ok(bytes)
     }

@@ -66,11 +66,11 @@ impl LogDirectory {
             return;
         }
         if self.sync_volume() {
-            return written.iter().for_each(|ticket| ticket.volume_synced());
+            return written.iter().for_each(|ticket| ticket.on_volume_synced());
         }
         on_progress();
         written.iter().for_each(|ticket| ticket.begin());
-        in_parallel(&written, self.file_syncs_at_once, |ticket| {
+        in_parallel(&written, self.sync_parallelism, |ticket| {
             if let Err(error) = ticket.sync() {
                 // The ticket keeps the error for its log.
                 tracing::debug!("a sync failed: {error}");

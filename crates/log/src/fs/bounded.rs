@@ -25,7 +25,7 @@ impl BoundedFs {
         BoundedFs { inner, files }
     }
 
-    fn with_space<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    fn with_descriptor_retry<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         let mut tries = 0;
         loop {
             match open() {
@@ -40,7 +40,7 @@ impl BoundedFs {
 
 impl FileSystem for BoundedFs {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        self.with_space(|| self.inner.open(path, mode))
+        self.with_descriptor_retry(|| self.inner.open(path, mode))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
@@ -48,7 +48,7 @@ impl FileSystem for BoundedFs {
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.with_space(|| self.inner.list(path))
+        self.with_descriptor_retry(|| self.inner.list(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -64,11 +64,11 @@ impl FileSystem for BoundedFs {
     }
 
     fn remove_directory(&self, path: &Path) -> io::Result<()> {
-        self.with_space(|| self.inner.remove_directory(path))
+        self.with_descriptor_retry(|| self.inner.remove_directory(path))
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
-        self.with_space(|| self.inner.sync_directory(path))
+        self.with_descriptor_retry(|| self.inner.sync_directory(path))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -80,7 +80,7 @@ impl FileSystem for BoundedFs {
     }
 
     fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
-        self.with_space(|| self.inner.set_modified(path, time))
+        self.with_descriptor_retry(|| self.inner.set_modified(path, time))
     }
 
     fn space(&self, path: &Path) -> io::Result<VolumeSpace> {
@@ -88,11 +88,11 @@ impl FileSystem for BoundedFs {
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
-        self.with_space(|| self.inner.open_volume(path))
+        self.with_descriptor_retry(|| self.inner.open_volume(path))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        self.with_space(|| self.inner.lock(path))
+        self.with_descriptor_retry(|| self.inner.lock(path))
     }
 
     fn reserve_files(&self, directory: &Path) -> io::Result<()> {

@@ -118,8 +118,8 @@ impl Volume for IsolatedVolume {
         self.threads.run(Unbounded, move || inner.sync())
     }
 
-    fn file_syncs_at_once(&self) -> usize {
-        self.inner.file_syncs_at_once()
+    fn sync_parallelism(&self) -> usize {
+        self.inner.sync_parallelism()
     }
 }
 

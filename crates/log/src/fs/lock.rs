@@ -52,7 +52,7 @@ mod tests {
     type Lock = fn(&File) -> rustix::io::Result<()>;
 
     #[test]
-    fn it_excludes_kafka_earlier_versions_and_itself() {
+    fn the_lock_excludes_kafka_and_all_raftsman_versions() {
         let of_kafka: Lock = |file| rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive);
         let of_earlier_versions: Lock = |file| rustix::fs::flock(file, FlockOperation::NonBlockingLockExclusive);
         for lock in [of_kafka, of_earlier_versions] {

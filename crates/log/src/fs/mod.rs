@@ -86,7 +86,7 @@ pub trait Volume: Send + Sync + fmt::Debug {
     fn sync(&self) -> io::Result<()>;
 
     /// How many files to sync in parallel if the volume cannot be synced as a whole.
-    fn file_syncs_at_once(&self) -> usize {
+    fn sync_parallelism(&self) -> usize {
         1
     }
 }
@@ -259,7 +259,7 @@ pub(crate) fn read_full_at(file: &dyn File, buffer: &mut [u8], offset: u64) -> i
 }
 
 /// Appends pieces to a file. After an error, truncates the file so that no part of them remains.
-pub(crate) fn write_pieces_or_cut(file: &dyn File, pieces: &[Bytes], offset: u64) -> io::Result<()> {
+pub(crate) fn write_pieces_or_truncate(file: &dyn File, pieces: &[Bytes], offset: u64) -> io::Result<()> {
     file.write_pieces_at(pieces, offset).or_else(|error| {
         // If truncating fails as well, the disk is broken. The error returned must not look like a
         // full disk.

@@ -151,7 +151,7 @@ impl OpenFiles {
     }
 
     /// Closes idle files until one more may be opened.
-    fn make_space(&self) {
+    fn evict_idle_files(&self) {
         while self.open_count() >= self.limit && self.close_one() {}
     }
 
@@ -275,7 +275,7 @@ impl SegmentFile {
         }
         slot.close(&mut state);
         if let Some(files) = &slot.files {
-            files.make_space();
+            files.evict_idle_files();
         }
         let file = open(fs, &path(), mode)?;
         state.file = Some(Arc::clone(&file));
@@ -295,14 +295,14 @@ impl SegmentFile {
     }
 
     /// Marks the file as unsynced. Call this before writing, while holding the file.
-    pub(crate) fn written(&self) {
+    pub(crate) fn mark_unsynced(&self) {
         if let Some(slot) = self.slot.get() {
             slot.note_unsynced(true);
         }
     }
 
     /// Call this when everything written to the file is synced.
-    pub(crate) fn synced(&self) {
+    pub(crate) fn mark_synced(&self) {
         if let Some(slot) = self.slot.get() {
             slot.note_unsynced(false);
         }

@@ -430,7 +430,7 @@ mod tests {
     /// support it. Elsewhere the same bytes must be written without it.
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_kernels_flag_is_used_where_it_has_one() {
+    fn rwf_dontcache_is_used_where_supported() {
         let mut rejected = Vec::new();
         for place in [std::env::temp_dir(), std::env::current_dir().unwrap()] {
             let Ok(place) = tempfile::tempdir_in(&place) else { continue };

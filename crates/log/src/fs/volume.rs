@@ -10,7 +10,7 @@ use super::platform::{Platform, VolumeSync};
 
 /// This many parallel fsyncs are about as fast as one `syncfs` once the write-back of all files has
 /// started (`docs/performance.md`).
-const FILE_SYNCS_AT_ONCE: usize = 4;
+const SYNC_PARALLELISM: usize = 4;
 
 /// Notices that symbolic links or mounts spread a log directory over several volumes. A sync of the
 /// directory's own volume then misses some of its files.
@@ -51,7 +51,7 @@ impl Volume for RealVolume {
         }
     }
 
-    fn file_syncs_at_once(&self) -> usize {
-        FILE_SYNCS_AT_ONCE
+    fn sync_parallelism(&self) -> usize {
+        SYNC_PARALLELISM
     }
 }

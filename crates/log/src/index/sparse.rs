@@ -29,7 +29,7 @@ impl<E: IndexEntry> SparseIndex<E> {
     /// ends within an entry.
     pub(crate) fn load(storage: &LogStorage, base_offset: i64) -> Result<Option<SparseIndex<E>>, StorageError> {
         let path = Self::path(storage, base_offset);
-        let Some(file) = open_if_there(&*storage.fs, &path)? else { return Ok(None) };
+        let Some(file) = open_if_exists(&*storage.fs, &path)? else { return Ok(None) };
         let length = file.length().context("read", &path)?;
         let entries = length / E::BYTES as u64;
         if length % E::BYTES as u64 != 0 || entries > u64::from(u32::MAX) {
@@ -65,7 +65,7 @@ impl<E: IndexEntry> SparseIndex<E> {
 
     /// `None` if the file was removed or truncated. A lookup then starts at the segment's first batch.
     fn open_if_complete(&self, storage: &LogStorage, path: &Path) -> Result<Option<Arc<dyn File>>, StorageError> {
-        let Some(file) = open_if_there(&*storage.fs, path)? else { return Ok(None) };
+        let Some(file) = open_if_exists(&*storage.fs, path)? else { return Ok(None) };
         let length = file.length().context("read", path)?;
         Ok((length >= u64::from(self.persisted) * E::BYTES as u64).then_some(file))
     }
@@ -176,7 +176,7 @@ impl<E: IndexEntry> SparseIndex<E> {
     }
 }
 
-fn open_if_there(fs: &dyn FileSystem, path: &Path) -> Result<Option<Arc<dyn File>>, StorageError> {
+fn open_if_exists(fs: &dyn FileSystem, path: &Path) -> Result<Option<Arc<dyn File>>, StorageError> {
     match fs.open(path, OpenMode::Read) {
         Ok(file) => Ok(Some(file)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerId};
 
-use crate::atomic_file::{read_small, remove_if_there};
+use crate::atomic_file::{read_small, remove_if_exists};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode, read_full_at};
 use crate::producer::TransactionSeal;
@@ -130,7 +130,7 @@ impl TransactionIndex {
     /// An index whose file has these entries.
     fn written(entries: Vec<AbortedTransaction>) -> TransactionIndex {
         let mut index = TransactionIndex::of(entries);
-        index.pending_are_written();
+        index.mark_pending_written();
         index
     }
 
@@ -232,7 +232,7 @@ impl TransactionIndex {
     }
 
     /// Records that the pending entries are in the file.
-    pub(crate) fn pending_are_written(&mut self) {
+    pub(crate) fn mark_pending_written(&mut self) {
         for entry in std::mem::take(&mut self.pending) {
             if self.persisted.is_multiple_of(BLOCK_ENTRIES) {
                 self.blocks.push(Block::default());
@@ -256,7 +256,7 @@ impl TransactionIndex {
         let bytes = self.encode_pending();
         file.write_all_at(&bytes, position).context("write", &path)?;
         file.set_length(position + bytes.len() as u64).context("truncate", &path)?;
-        self.pending_are_written();
+        self.mark_pending_written();
         Ok(())
     }
 
@@ -280,7 +280,7 @@ impl TransactionIndex {
         *self = TransactionIndex::written(entries);
         let path = TransactionIndex::path(storage, base_offset);
         if kept == 0 {
-            return remove_if_there(&*storage.fs, &path);
+            return remove_if_exists(&*storage.fs, &path);
         }
         let file = storage.fs.open(&path, OpenMode::ReadWrite).context("open", &path)?;
         file.set_length((kept * ENTRY_BYTES) as u64).context("truncate", &path)

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::format::BLOCK_BYTES;
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode};
 
@@ -108,7 +108,7 @@ impl JournalFile {
 /// its entries.
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
     for generation in Generation::list(fs, directory)? {
-        remove_if_there(fs, &generation.path(directory))?;
+        remove_if_exists(fs, &generation.path(directory))?;
         fs.sync_directory(directory).context("sync", directory)?;
     }
     Ok(())

@@ -142,7 +142,7 @@ impl Log {
         self.producers = producers;
         if self.offline.is_none() {
             // The restart has removed the producers' snapshot, even if it failed later.
-            self.keep_producers()?;
+            self.snapshot_producers()?;
         }
         begun
     }

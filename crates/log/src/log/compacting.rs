@@ -179,7 +179,7 @@ impl Log {
     }
 
     /// Records that all groups of a compaction were swapped in.
-    pub fn compaction_finished(&mut self, compaction: &Compaction) {
+    pub fn on_compaction_finished(&mut self, compaction: &Compaction) {
         if compaction.generation == self.compaction_generation() {
             self.compacted_upto = self.compacted_upto.max(compaction.end()).min(self.checkpointed_recovery_point);
         }
@@ -238,7 +238,7 @@ impl Log {
         let base_offset = segment.base_offset;
         let upto = self.segments[replaced.end].base_offset;
         let mut has_transactions = !segment.transactions.is_empty();
-        self.retired(retired, now);
+        self.schedule_deletion(retired, now);
         let old: Vec<Segment> = self.segments.splice(replaced, [segment]).collect();
         for segment in old {
             has_transactions |= !segment.transactions.is_empty();
@@ -268,7 +268,7 @@ impl Log {
 
     /// Keeps the files of a removed segment, which are named `.deleted` now, for
     /// `file.delete.delay.ms`.
-    pub(super) fn retired(&mut self, paths: Vec<PathBuf>, now: WallTime) {
+    pub(super) fn schedule_deletion(&mut self, paths: Vec<PathBuf>, now: WallTime) {
         self.names_changed += 1;
         let due = WallTime(now.0.saturating_add(self.config.file_delete_delay_ms.max(0)));
         self.deleted.push(DeletedFiles { paths, due });

@@ -18,7 +18,7 @@ use raftsman_records::{BatchError, BatchHeader, filler_batch};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::partition_files::base_offset_of;
-use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
+use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{File, OpenMode, read_full_at};
@@ -241,9 +241,9 @@ impl<'a> ConvertedFiles<'a> {
         self.finish_file()?;
         let storage = self.storage;
         let first = self.finished[0];
-        remove_if_there(&*storage.fs, &storage.directory.join(EPOCH_FILE_NAME))?;
-        remove_if_there(&*storage.fs, &SparseIndex::<OffsetEntry>::path(storage, first))?;
-        remove_if_there(&*storage.fs, &SparseIndex::<TimeEntry>::path(storage, first))?;
+        remove_if_exists(&*storage.fs, &storage.directory.join(EPOCH_FILE_NAME))?;
+        remove_if_exists(&*storage.fs, &SparseIndex::<OffsetEntry>::path(storage, first))?;
+        remove_if_exists(&*storage.fs, &SparseIndex::<TimeEntry>::path(storage, first))?;
         storage.sync_directory()?;
         let rename = |from: &Path, to: &Path| {
             storage.fs.rename(from, to).context("rename", from)?;
@@ -263,7 +263,7 @@ impl Drop for ConvertedFiles<'_> {
     /// Frees the space of files that were not put in place.
     fn drop(&mut self) {
         for base_offset in self.finished.iter().chain([&self.base_offset]) {
-            if let Err(error) = remove_if_there(&*self.storage.fs, &temporary_path(self.storage, *base_offset)) {
+            if let Err(error) = remove_if_exists(&*self.storage.fs, &temporary_path(self.storage, *base_offset)) {
                 tracing::warn!(%error, "could not remove an incomplete converted segment");
             }
         }

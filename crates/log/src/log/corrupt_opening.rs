@@ -57,7 +57,7 @@ impl LogOpening {
                 break;
             }
             corrupt.push((base_offset, *position));
-            opened = Log::open_left(
+            opened = Log::load_log(
                 self.clone(),
                 0,
                 &|bytes| report(OpeningWork::Checked(bytes)),

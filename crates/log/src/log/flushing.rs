@@ -89,7 +89,7 @@ impl Log {
             if let Ok(i) = self.segments.binary_search_by_key(&synced.base_offset, |segment| segment.base_offset) {
                 let is_sealed = i + 1 < self.segments.len();
                 let segment = &mut self.segments[i];
-                segment.synced(synced.size);
+                segment.mark_synced(synced.size);
                 if is_sealed && !segment.is_dirty() {
                     segment.close_file();
                 }

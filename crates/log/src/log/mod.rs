@@ -144,7 +144,7 @@ impl Log {
 
     /// Whether [`Log::restore_log_start_offset`] would accept `checkpointed` as the log start offset after a
     /// power cut now. From the log's creation or truncation until the flush after
-    /// [`Log::recovery_point_checkpointed`], an offset is accepted only if the records below it are unchanged.
+    /// [`Log::on_recovery_point_checkpointed`], an offset is accepted only if the records below it are unchanged.
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
@@ -161,7 +161,7 @@ impl Log {
     }
 
     /// Everything below this offset is durable without the journal. It is the log's entry in the
-    /// directory's `recovery-point-offset-checkpoint`: call [`Log::recovery_point_checkpointed`] after
+    /// directory's `recovery-point-offset-checkpoint`: call [`Log::on_recovery_point_checkpointed`] after
     /// it was written there.
     pub fn recovery_point(&self) -> Offset {
         self.synced_offset

@@ -14,7 +14,7 @@ use super::partition_files::{
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
-use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
+use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
@@ -75,13 +75,13 @@ impl LogOpening {
         keeping: Keeping<'_>,
     ) -> Result<(Log, Recovery), LogError> {
         let checked = |bytes| report(OpeningWork::Checked(bytes));
-        match Log::open_left(self.clone(), 0, &checked, keeping) {
+        match Log::load_log(self.clone(), 0, &checked, keeping) {
             Err(LogError::LegacyFormat { .. }) => {
                 let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
                 let converted = |bytes| report(OpeningWork::Converted(bytes));
                 let converter =
                     Converter { storage: &storage, segment_bytes_max: MAX_SEGMENT_BYTES, converted: &converted };
-                Log::open_left(self, converter.convert_all()?, &checked, keeping)
+                Log::load_log(self, converter.convert_all()?, &checked, keeping)
             }
             opened => opened,
         }
@@ -155,7 +155,7 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
-    pub(super) fn open_left(
+    pub(super) fn load_log(
         opening: LogOpening,
         converted: usize,
         checked: &dyn Fn(u64),
@@ -218,7 +218,7 @@ impl Log {
             log.resync_last_roll(recovery_point);
         }
         // The checkpoint file may still have the high watermark of an earlier partition of this name.
-        log.transactions_replicated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
+        log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.restore_corruption_marks(&entries)?;
         log.restore_producers(snapshots_among(&entries))?;
         // Close the files, because startup opens many logs and most of them are not used soon.
@@ -387,7 +387,7 @@ fn list_segments(
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));
         if (orphan || left_over) && is_replica_file(entry) {
-            remove_if_there(&*storage.fs, &storage.directory.join(name))?;
+            remove_if_exists(&*storage.fs, &storage.directory.join(name))?;
         }
     }
     Ok(segments)

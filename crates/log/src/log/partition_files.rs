@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{Offset, TopicId};
 
 use super::Log;
-use crate::atomic_file::{TEMPORARY_SUFFIX, read_small, remove_if_there, write_renamed};
+use crate::atomic_file::{TEMPORARY_SUFFIX, read_small, remove_if_exists, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
@@ -172,7 +172,7 @@ pub(super) fn snapshots_among(entries: &[DirectoryEntry]) -> Vec<Offset> {
 }
 
 pub(super) fn remove_snapshot(storage: &LogStorage, offset: Offset) -> Result<(), StorageError> {
-    remove_if_there(&*storage.fs, &snapshot_path(storage, offset))
+    remove_if_exists(&*storage.fs, &snapshot_path(storage, offset))
 }
 
 /// The newest readable snapshot at or below `limit`. Removes unreadable ones.
@@ -203,13 +203,13 @@ impl Log {
     /// # Errors
     /// Storage. The log goes offline, unless the error is transient: then the limits stay until the
     /// next call.
-    pub fn recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
+    pub fn on_recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
         self.check_online()?;
         if recovery_point > self.synced_offset {
             return Ok(());
         }
         if let Some(caps) = self.caps {
-            let removed = remove_if_there(&*self.storage.fs, &cap_path(&self.storage));
+            let removed = remove_if_exists(&*self.storage.fs, &cap_path(&self.storage));
             self.take_offline_unless_transient(removed)?;
             // The next flush makes the removal durable.
             self.names_changed += 1;

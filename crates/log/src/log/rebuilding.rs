@@ -7,7 +7,7 @@ use super::Log;
 use super::partition_files::{
     list_snapshots, load_snapshot, read_snapshot, read_topic_id, topic_id_path, write_topic_id,
 };
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::TransactionIndex;
@@ -123,7 +123,7 @@ impl Log {
         let (from, mut producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         (first..=i).try_for_each(|replayed| self.check_segment(replayed))?;
-        producers.unreplicated.replicated(self.known_high_watermark());
+        producers.unreplicated.update_high_watermark(self.known_high_watermark());
         let current = std::mem::replace(&mut self.producers, producers);
         let rebuilt = self.replay_and_write(first, i, from);
         self.producers = current;
@@ -141,7 +141,7 @@ impl Log {
             aborted = self.replay_segment(replayed, from)?;
         }
         if self.has_corrupt_transaction_index(i)? {
-            remove_if_there(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;
+            remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, self.segments[i].base_offset))?;
             self.segments[i].transactions = TransactionIndex::of(aborted);
         }
         match self.segments.get(i + 1) {

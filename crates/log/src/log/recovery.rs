@@ -143,7 +143,7 @@ impl SegmentLoader<'_> {
         self.reject_wrong_epoch(&loaded)?;
         self.remove_overlapping(&mut loaded, &overlapping)?;
         if is_truncated {
-            self.remove_behind_cut(&mut loaded, &rest)?;
+            self.remove_later_segments(&mut loaded, &rest)?;
         }
         Ok(loaded)
     }
@@ -220,7 +220,7 @@ impl SegmentLoader<'_> {
         let interval = self.config.index_interval_bytes;
         let flushed = next_base.is_some_and(|next| next <= self.recovery_point);
         if (self.clean_shutdown || flushed) && loaded.scanned_from.is_none() {
-            let known = self.known(loaded, base_offset, next_base)?;
+            let known = self.known_bounds(loaded, base_offset, next_base)?;
             let (segment, end, next_offset) =
                 Segment::load(self.storage, base_offset, length, known, interval, self.now)?;
             if end.problem.is_none() {
@@ -233,7 +233,7 @@ impl SegmentLoader<'_> {
         self.check_segment(loaded, base_offset, length, next_base)
     }
 
-    fn known(
+    fn known_bounds(
         &self,
         loaded: &LoadedSegments,
         base_offset: Offset,
@@ -311,7 +311,7 @@ impl SegmentLoader<'_> {
             self.reject_wrong_epoch(loaded)?;
             tracing::info!(segment = %path.display(), position, %problem, "truncating an incomplete write at the end of the log");
             keep_truncated(self.storage, self.keeping.truncated_in, base_offset, Some(position))?;
-            segment.cut_tail(self.storage, position)?;
+            segment.truncate_invalid_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;
         }
         if whole && next_base.is_some() {
@@ -354,7 +354,7 @@ impl SegmentLoader<'_> {
         next_base: Option<Offset>,
     ) -> Result<SegmentScan, StorageError> {
         let next_epoch = next_base.map(|next| Segment::first_epoch(self.storage, next)).transpose()?.flatten();
-        let known = KnownBounds { next_epoch, ..self.known(loaded, base_offset, next_base)? };
+        let known = KnownBounds { next_epoch, ..self.known_bounds(loaded, base_offset, next_base)? };
         let interval = self.config.index_interval_bytes;
         let mut upto = length;
         let mut first_problem = None;
@@ -422,7 +422,7 @@ impl SegmentLoader<'_> {
         Ok(())
     }
 
-    fn remove_behind_cut(&self, loaded: &mut LoadedSegments, rest: &[(Offset, u64)]) -> Result<(), StorageError> {
+    fn remove_later_segments(&self, loaded: &mut LoadedSegments, rest: &[(Offset, u64)]) -> Result<(), StorageError> {
         // Newest first, so that a crash in between leaves no gap.
         for (base_offset, length) in rest {
             keep_truncated(self.storage, self.keeping.truncated_in, *base_offset, None)?;

@@ -9,7 +9,7 @@ use raftsman_types::{Offset, WallTime};
 
 use super::Log;
 use super::partition_files::{CORRUPT_SUFFIX, base_offset_of, list_snapshots, read_snapshot};
-use crate::atomic_file::{parent, remove_if_there};
+use crate::atomic_file::{parent, remove_if_exists};
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::{DirectoryEntry, OpenMode};
 use crate::repair::{CopiedRange, KnownTransactions, RepairTarget, RepairedSegment, SegmentRepair, copy_range};
@@ -34,7 +34,7 @@ impl Log {
             let found = self.segments.iter_mut().find(|segment| segment.base_offset == base_offset);
             match found.filter(|_| base_offset < self.log_end_offset) {
                 Some(segment) => segment.is_marked_corrupt = true,
-                None => remove_if_there(&*self.storage.fs, &self.storage.directory.join(&entry.name))?,
+                None => remove_if_exists(&*self.storage.fs, &self.storage.directory.join(&entry.name))?,
             }
         }
         Ok(())
@@ -145,7 +145,7 @@ impl Log {
         self.generation += 1;
         // Remove the indexes first, so that after a crash they are rebuilt for whichever segment file is in place.
         let [offset_index, time_index, _] = segment.index_paths(&storage);
-        [offset_index, time_index].iter().try_for_each(|path| remove_if_there(&*storage.fs, path))?;
+        [offset_index, time_index].iter().try_for_each(|path| remove_if_exists(&*storage.fs, path))?;
         storage.sync_directory()?;
         storage.fs.rename(written, &segment.path(&storage)).context("rename", written)?;
         storage.sync_directory()?;

@@ -185,7 +185,7 @@ impl Log {
         let outcome = (0..below.min(SEGMENTS_PER_STEP)).try_for_each(|i| {
             let base_offset = self.segments[i].base_offset;
             let renamed = CleanedFiles { storage: &self.storage, base_offset }.rename("", ".deleted")?;
-            self.retired(renamed.into_paths(), now);
+            self.schedule_deletion(renamed.into_paths(), now);
             removed += 1;
             self.forget_snapshot(base_offset)
         });

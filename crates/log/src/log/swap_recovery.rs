@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use raftsman_types::Offset;
 
 use super::partition_files::{base_offset_of, is_replica_file, read_snapshot};
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::compaction::CleanedFiles;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, OpenMode};
@@ -147,7 +147,7 @@ pub(super) fn remove_unfinished_swaps(storage: &LogStorage) -> Result<bool, Stor
     let mut any = false;
     for entry in storage.fs.list(&storage.directory).context("list", &storage.directory)? {
         if is_unfinished(&entry) {
-            remove_if_there(&*storage.fs, &storage.directory.join(&entry.name))?;
+            remove_if_exists(&*storage.fs, &storage.directory.join(&entry.name))?;
             any = true;
         }
     }

@@ -24,7 +24,7 @@ use crate::storage::LogStorage;
 
 /// The most producers that are sent to a replica that starts after their batches were deleted. The
 /// most recently active are chosen. This many fit into a frame.
-const MAX_HANDED_OVER: usize = 1000;
+const MAX_TRANSFERRED_PRODUCERS: usize = 1000;
 
 /// The index entry of a transaction that has just been completed, if it was aborted.
 pub(super) fn aborted_transaction(
@@ -113,8 +113,8 @@ impl Log {
     }
 
     /// Records that everything below `high_watermark`, including transaction markers, is committed.
-    pub fn transactions_replicated(&mut self, high_watermark: Offset) {
-        self.producers.unreplicated.replicated(high_watermark);
+    pub fn on_high_watermark_updated(&mut self, high_watermark: Offset) {
+        self.producers.unreplicated.update_high_watermark(high_watermark);
     }
 
     /// The last high watermark that this log was told, or that was stored when it was opened; 0 if
@@ -137,7 +137,7 @@ impl Log {
         let (from, producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));
         let high_watermark = self.known_high_watermark().min(end);
         self.producers = producers;
-        self.transactions_replicated(high_watermark);
+        self.on_high_watermark_updated(high_watermark);
         self.replay_producers(from)?;
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
@@ -162,10 +162,10 @@ impl Log {
         self.producers.active()
     }
 
-    /// A snapshot as of `offset` of the [`MAX_HANDED_OVER`] most recent producers with batches
+    /// A snapshot as of `offset` of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers with batches
     /// below it. For a replica that starts at `offset` and never receives those batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
-        let producers = self.producers.below(offset, MAX_HANDED_OVER);
+        let producers = self.producers.below(offset, MAX_TRANSFERRED_PRODUCERS);
         if producers.len() == 0 {
             return Bytes::new();
         }
@@ -193,12 +193,12 @@ impl Log {
             }
         }
         self.producers.enforce_limit(self.config.max_producer_ids);
-        Ok(self.keep_producers()?)
+        Ok(self.snapshot_producers()?)
     }
 
     /// Writes a snapshot at the start of an empty log, which has no batches to restore its
     /// producers from.
-    pub(super) fn keep_producers(&mut self) -> Result<(), StorageError> {
+    pub(super) fn snapshot_producers(&mut self) -> Result<(), StorageError> {
         if self.producers.len() == 0 {
             return Ok(());
         }

@@ -27,7 +27,7 @@ impl Log {
         let removes_records = offset < self.log_end_offset;
         if removes_records {
             self.leave_journal()?;
-            let cut = self.cut(offset);
+            let cut = self.truncate_segments(offset);
             self.take_offline_unless_transient(cut)?;
             let producers = list_snapshots(&self.storage)
                 .and_then(|snapshots| self.restore_producers(snapshots))
@@ -56,7 +56,7 @@ impl Log {
         self.check_online()?;
         self.storage.reserve_files()?;
         self.leave_journal()?;
-        let reset = self.drop_everything(start_offset);
+        let reset = self.truncate_fully_and_start_at(start_offset);
         self.take_offline_unless_transient(reset)?;
         self.write_epochs_or_later()?;
         if self.is_new {
@@ -127,7 +127,7 @@ impl Log {
         Ok(())
     }
 
-    fn cut(&mut self, offset: Offset) -> Result<(), StorageError> {
+    fn truncate_segments(&mut self, offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         let i = self.segments.partition_point(|segment| segment.base_offset <= offset) - 1;
         let segment = &self.segments[i];
@@ -189,7 +189,7 @@ impl Log {
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
-            self.cap(new_end.max(0), log_start.max(0))?;
+            self.cap_checkpoints(new_end.max(0), log_start.max(0))?;
         }
         let mut any = false;
         for snapshot in list_snapshots(&self.storage)?.into_iter().filter(|snapshot| *snapshot > new_end) {
@@ -202,7 +202,7 @@ impl Log {
     }
 
     /// Limits how far the checkpoint files are valid. Never raises an existing limit.
-    fn cap(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
+    fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
         let caps = Caps { recovery_point, log_start };
         write_caps_unsynced(&self.storage, caps)?;
@@ -211,7 +211,7 @@ impl Log {
         self.storage.sync_directory()
     }
 
-    fn drop_everything(&mut self, start_offset: Offset) -> Result<(), StorageError> {
+    fn truncate_fully_and_start_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         // Segments are removed newest first, so a crash leaves a prefix of the log with the same log start offset.
         self.forget_past(-1, self.log_start_offset)?;
         self.remove_newest(0)?;
@@ -224,7 +224,7 @@ impl Log {
         if start_offset < self.log_start_offset {
             // Lower the cap, or the old checkpointed log start offset would hide records of the new log.
             storage.sync_directory()?;
-            self.cap(0, start_offset)?;
+            self.cap_checkpoints(0, start_offset)?;
         }
         self.segments.push(Segment::create(&storage, start_offset, self.last_flush, &self.config)?);
         storage.sync_directory()?;

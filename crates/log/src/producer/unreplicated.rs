@@ -51,7 +51,7 @@ impl UnreplicatedTransactions {
     }
 
     /// Removes transactions whose marker is below the high watermark.
-    pub(crate) fn replicated(&mut self, high_watermark: Offset) {
+    pub(crate) fn update_high_watermark(&mut self, high_watermark: Offset) {
         self.high_watermark = high_watermark;
         while self.completed.front().is_some_and(|(_, marker)| *marker < high_watermark) {
             self.completed.pop_front();
@@ -73,7 +73,7 @@ mod tests {
         assert_eq!(transactions.first_offset(100), Some(100));
         assert_eq!(transactions.first_offset(2 * count - 1), Some(shared));
         assert_eq!(transactions.first_offset(2 * count), None);
-        transactions.replicated(2 * count - 1);
+        transactions.update_high_watermark(2 * count - 1);
         assert_eq!(transactions.entries().collect::<Vec<_>>(), [(shared, 2 * count - 1)]);
         transactions.push(0, 2 * count - 2);
         assert_eq!(transactions.entries().count(), 1, "a marker below the high watermark is final");

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::{CopiedRange, SegmentBytes, copy_range};
-use crate::atomic_file::{parent, remove_if_there};
+use crate::atomic_file::{parent, remove_if_exists};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{FileSystem, OpenMode};
 use crate::log::base_offset_of;
@@ -105,7 +105,7 @@ pub(crate) fn keep_truncated(
     let to = directory.join(from.file_name().unwrap_or_default());
     let keep = || {
         fs.create_directories(directory).context("create", directory)?;
-        remove_if_there(fs, &to)?;
+        remove_if_exists(fs, &to)?;
         if cut_at.is_some() || fs.hard_link(&from, &to).is_err() {
             let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;
             copy_range(fs, &from, position..segment.length, &to, &*file, 0)?;

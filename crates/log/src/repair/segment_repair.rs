@@ -8,7 +8,7 @@ use raftsman_records::{patch_base_offset_and_epoch, split_batches};
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::{KnownTransactions, SegmentBytes, salvage};
-use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
+use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::fs::OpenMode;
@@ -147,7 +147,7 @@ impl SegmentRepair {
             true => {
                 storage.fs.open(&path, OpenMode::Create).context("create", &path).and_then(|_| storage.sync_directory())
             }
-            false => remove_if_there(&*storage.fs, &path),
+            false => remove_if_exists(&*storage.fs, &path),
         };
         if let Err(error) = marked {
             tracing::warn!(%error, "cannot record whether a segment is corrupt");
@@ -242,8 +242,9 @@ impl SegmentRepair {
             while let Some(copy) = salvage(&*storage.fs, &storage.directory, wanted.clone(), RELABEL_BYTES)? {
                 wanted.start = copy.offsets.end;
                 let batches = split_batches(copy.batches, false).flatten();
-                let batches =
-                    batches.flat_map(|batch| self.placed(batch.bytes(), batch.base_offset(), batch.last_offset()));
+                let batches = batches.flat_map(|batch| {
+                    self.with_offset_and_epoch(batch.bytes(), batch.base_offset(), batch.last_offset())
+                });
                 self.fill(&CopiedRange { offsets: copy.offsets, batches: batches.collect() })?;
             }
         }
@@ -251,7 +252,7 @@ impl SegmentRepair {
     }
 
     /// A batch with this base offset, and the leader epoch that the log has for its last offset.
-    pub(super) fn placed(&self, batch: &[u8], base_offset: Offset, last_offset: Offset) -> BytesMut {
+    pub(super) fn with_offset_and_epoch(&self, batch: &[u8], base_offset: Offset, last_offset: Offset) -> BytesMut {
         let mut batch = BytesMut::from(batch);
         let epoch = self.target.epochs.epoch_of(last_offset).unwrap_or(LeaderEpoch::NONE);
         patch_base_offset_and_epoch(&mut batch, base_offset, epoch);
@@ -272,7 +273,7 @@ impl SegmentRepair {
 
 impl Drop for SegmentRepair {
     fn drop(&mut self) {
-        if let Err(error) = remove_if_there(&*self.target.storage.fs, &self.spool_path()) {
+        if let Err(error) = remove_if_exists(&*self.target.storage.fs, &self.spool_path()) {
             tracing::warn!(%error, "could not remove a temporary file of a repair");
         }
     }

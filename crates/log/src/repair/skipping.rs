@@ -59,7 +59,11 @@ impl SegmentRepair {
                 here.zip(free).map(|(it, offset)| (offset, (it.producer_id, it.epoch, true))).collect();
             markers.extend(placed);
             let batches = markers.into_iter().flat_map(|(offset, (producer_id, epoch, commits))| {
-                self.placed(&end_transaction_marker(producer_id, epoch, commits, 0, now.0), offset, offset)
+                self.with_offset_and_epoch(
+                    &end_transaction_marker(producer_id, epoch, commits, 0, now.0),
+                    offset,
+                    offset,
+                )
             });
             let batches = batches.collect();
             self.fill(&CopiedRange { offsets, batches })?;

@@ -9,7 +9,7 @@ use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::segment_repair::Content;
 use super::{SegmentBytes, SegmentRepair};
-use crate::atomic_file::{TEMPORARY_SUFFIX, parent, remove_if_there};
+use crate::atomic_file::{TEMPORARY_SUFFIX, parent, remove_if_exists};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::segment::Segment;
@@ -28,7 +28,7 @@ pub struct RepairedSegment {
 
 impl Drop for RepairedSegment {
     fn drop(&mut self) {
-        if let Err(error) = remove_if_there(&*self.storage.fs, &self.path) {
+        if let Err(error) = remove_if_exists(&*self.storage.fs, &self.path) {
             tracing::warn!(%error, "could not remove an unused repaired segment");
         }
     }
@@ -79,7 +79,7 @@ impl SegmentRepair {
         let Range { start, end } = self.target.offsets;
         if !self.target.is_before_gap && self.parts.last().map_or(start, |last| last.offsets.end) < end {
             // A gap between two segments would look like a lost segment.
-            let last = self.placed(&filler_batch(0, LeaderEpoch::NONE), end - 1, end - 1);
+            let last = self.with_offset_and_epoch(&filler_batch(0, LeaderEpoch::NONE), end - 1, end - 1);
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }

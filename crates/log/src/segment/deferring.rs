@@ -51,7 +51,7 @@ impl Segment {
 
     /// Truncates the file at `position`, after writing the deferred bytes below it. If there is no
     /// disk space for that, the segment is unchanged.
-    pub(super) fn cut_file(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
+    pub(super) fn truncate_file(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
         match &self.pending {
@@ -68,10 +68,10 @@ impl Segment {
     }
 
     /// Records that a flush has synced the file up to `size`.
-    pub(crate) fn synced(&mut self, size: u64) {
+    pub(crate) fn mark_synced(&mut self, size: u64) {
         self.synced_size = self.synced_size.max(size);
         if self.synced_size == self.size {
-            self.file.synced();
+            self.file.mark_synced();
         }
         if let Some(pending) = &mut self.pending {
             pending.written(size);

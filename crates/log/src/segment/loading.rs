@@ -4,7 +4,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, NO_TIMESTAMP
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::{LOOKUP_BLOCK_BYTES, MAX_PENDING_ENTRIES, Segment, WALK_BLOCK_BYTES};
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode};
 use crate::index::{OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
@@ -85,7 +85,7 @@ impl Segment {
 
     /// Removes the index of aborted transactions and marks it for rebuilding from the batches.
     pub(crate) fn discard_transaction_index(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
-        remove_if_there(&*storage.fs, &TransactionIndex::path(storage, self.base_offset))?;
+        remove_if_exists(&*storage.fs, &TransactionIndex::path(storage, self.base_offset))?;
         self.transactions = TransactionIndex::default();
         self.needs_transaction_index = true;
         Ok(())

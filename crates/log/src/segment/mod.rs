@@ -21,9 +21,9 @@ use bytes::Bytes;
 use raftsman_records::{BatchHeader, NO_TIMESTAMP, crc32c};
 use raftsman_types::{Offset, WallTime};
 
-use crate::atomic_file::remove_if_there;
+use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, OpenMode, SegmentFile, write_pieces_or_cut};
+use crate::fs::{File, OpenMode, SegmentFile, write_pieces_or_truncate};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
 use crate::scanner::{CheckDepth, KnownBounds};
 use crate::storage::LogStorage;
@@ -183,7 +183,7 @@ impl Segment {
         if !self.defer(bytes, headers, deferral) {
             self.write_deferred(storage, self.size)?;
             let file = self.file_to_write(storage)?;
-            write_pieces_or_cut(&*file, std::slice::from_ref(bytes), self.size)
+            write_pieces_or_truncate(&*file, std::slice::from_ref(bytes), self.size)
                 .map_err(|error| StorageError::new("write", &self.path(storage), error))?;
         }
         let mut position = self.size;
@@ -260,7 +260,7 @@ impl Segment {
         self.push_time_entry();
         self.index_is_new = false;
         let transactions = (!self.transactions.is_empty()).then(|| self.transactions.encode_pending());
-        self.transactions.pending_are_written();
+        self.transactions.mark_pending_written();
         [Some(self.offset_index.take_content()), Some(self.time_index.take_content()), transactions]
     }
 
@@ -304,7 +304,7 @@ impl Segment {
         } else {
             let [offset_index, time_index, _] = self.index_paths(storage);
             for path in [offset_index, time_index] {
-                remove_if_there(&*storage.fs, &path)?;
+                remove_if_exists(&*storage.fs, &path)?;
             }
         }
         self.transactions.write_pending(storage, self.base_offset)?;
@@ -322,7 +322,7 @@ impl Segment {
         index_interval_bytes: u64,
     ) -> Result<(), StorageError> {
         self.cursors = ReadCursors::default();
-        self.cut_file(storage, position)?;
+        self.truncate_file(storage, position)?;
         self.forget_from(storage, position, offset, index_interval_bytes).map_err(StorageError::into_permanent)
     }
 
@@ -336,7 +336,7 @@ impl Segment {
     ) -> Result<(), StorageError> {
         let path = self.path(storage);
         self.file_to_write(storage)?.sync_data().context("sync", &path)?;
-        self.file.synced();
+        self.file.mark_synced();
         self.size = position;
         self.synced_size = position;
         self.journalled_size = 0;
@@ -368,12 +368,12 @@ impl Segment {
     }
 
     /// Truncates bytes that recovery found to be invalid. The indexes have been built without them.
-    pub(crate) fn cut_tail(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
+    pub(crate) fn truncate_invalid_tail(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
         file.set_length(position).context("truncate", &path)?;
         file.sync_data().context("sync", &path)?;
-        self.file.synced();
+        self.file.mark_synced();
         self.size = position;
         Ok(())
     }
@@ -388,7 +388,7 @@ impl Segment {
         let file = self.file(storage)?;
         // The file is marked as unsynced before the write. The file cannot be closed in between, because it is held
         // here.
-        self.file.written();
+        self.file.mark_unsynced();
         file.cache_writes(self.caches_writes);
         Ok(file)
     }
@@ -470,9 +470,9 @@ impl Segment {
     /// even for that, the segment is unchanged.
     pub(crate) fn remove_files(&self, storage: &LogStorage) -> Result<(), StorageError> {
         let path = self.path(storage);
-        remove_if_there(&*storage.fs, &path)?;
+        remove_if_exists(&*storage.fs, &path)?;
         for path in self.index_paths(storage) {
-            remove_if_there(&*storage.fs, &path).map_err(StorageError::into_permanent)?;
+            remove_if_exists(&*storage.fs, &path).map_err(StorageError::into_permanent)?;
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use raftsman_types::Offset;
 
 use crate::cold_read::FileReader;
-use crate::fs::{File, write_pieces_or_cut};
+use crate::fs::{File, write_pieces_or_truncate};
 use crate::tail_cache::CacheBudget;
 
 /// The deferred writes at the end of a segment.
@@ -79,7 +79,7 @@ fn write_from(pieces: &[Bytes], start: u64, write_state: &mut WriteState, file: 
     let end = start + pieces.iter().map(|piece| piece.len() as u64).sum::<u64>();
     if end > write_state.written {
         let rest = cut_front(pieces, write_state.written.saturating_sub(start));
-        write_pieces_or_cut(file, &rest, write_state.written)?;
+        write_pieces_or_truncate(file, &rest, write_state.written)?;
         write_state.written = end;
     }
     Ok(())

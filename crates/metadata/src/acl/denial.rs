@@ -9,7 +9,7 @@ use super::entry::{Acl, WILDCARD};
 use super::permissions::{Operation, ResourceType};
 
 /// The most characters of a name that a log line shows.
-const SHOWN: usize = 500;
+const MAX_SHOWN_CHARS: usize = 500;
 
 /// A permission that a caller has asked for and lacks.
 #[derive(Debug, Clone, Copy)]
@@ -63,7 +63,7 @@ impl Denial<'_> {
     fn command(&self, principal: &str) -> Option<String> {
         let name = self.name.unwrap_or("NAME");
         let is_exact = |text: &str| {
-            let is_shown = text.len() <= SHOWN && !text.contains(char::is_control);
+            let is_shown = text.len() <= MAX_SHOWN_CHARS && !text.contains(char::is_control);
             is_shown && !text.is_empty() && text == text.trim() && text != WILDCARD
         };
         if !is_exact(name) || !is_exact(principal) || principal == "User:*" {
@@ -85,10 +85,10 @@ impl Denial<'_> {
 /// Quotes the text as one word for a POSIX shell, and shortens long text.
 fn quoted(text: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.:@/".contains(c);
-    if !text.is_empty() && text.len() <= SHOWN && text.chars().all(is_plain) {
+    if !text.is_empty() && text.len() <= MAX_SHOWN_CHARS && text.chars().all(is_plain) {
         return text.into();
     }
-    let shown: String = text.chars().take(SHOWN).collect();
+    let shown: String = text.chars().take(MAX_SHOWN_CHARS).collect();
     let rest = if shown.len() < text.len() { "..." } else { "" };
     format!("'{}'{rest}", shown.replace('\'', r"'\''")).into()
 }
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_grants_exactly_what_was_rejected() {
+    fn the_command_grants_exactly_what_was_denied() {
         for (user, resource, arguments) in [
             ("ann", Resource::Topic("orders"), "User:ann --operation Describe --topic orders"),
             ("CN=a\\, b", Resource::Cluster, r"'User:CN=a\, b' --operation Describe --cluster"),
@@ -120,7 +120,7 @@ mod tests {
         let long = "x".repeat(30_000);
         for (user, group) in [("ann", "*"), ("*", "g"), ("ann", "* "), ("ann", "a\nb"), ("ann", ""), ("ann", &long)] {
             let line = line(user, Resource::Group(group), DenialCause::NotAllowed);
-            assert!(!line.contains("--add") && line.len() < 2 * SHOWN, "{line}");
+            assert!(!line.contains("--add") && line.len() < 2 * MAX_SHOWN_CHARS, "{line}");
         }
     }
 

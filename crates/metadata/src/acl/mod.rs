@@ -16,4 +16,4 @@ pub(crate) use entry::WILDCARD;
 pub use filter::AclFilter;
 pub use permissions::{Operation, PatternType, Permission, Resource, ResourceType, Right};
 pub use set::Acls;
-pub(crate) use set::{Asked, Verdict};
+pub(crate) use set::{AccessRequest, Verdict};

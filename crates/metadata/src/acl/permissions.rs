@@ -123,7 +123,7 @@ impl<'a> Resource<'a> {
     }
 
     /// Kafka's message for [`Resource::rejection`].
-    pub fn rejection_message(self) -> &'static str {
+    pub fn denial_message(self) -> &'static str {
         match self {
             Resource::Cluster => "Cluster authorization failed.",
             Resource::Topic(_) => "Topic authorization failed.",

@@ -87,7 +87,7 @@ impl Acls {
         }
     }
 
-    pub(crate) fn judge(&self, asked: Asked<'_>, resource_type: ResourceType, name: &str) -> Verdict<'_> {
+    pub(crate) fn judge(&self, asked: AccessRequest<'_>, resource_type: ResourceType, name: &str) -> Verdict<'_> {
         let mut verdict = Verdict::NoAcl;
         for rules in self.0.by_name[tree_index(resource_type)].covering(name) {
             if matches!(verdict, Verdict::NoAcl) {
@@ -104,14 +104,14 @@ impl Acls {
     }
 
     /// Whether a DENY matches, whatever its host.
-    pub(crate) fn deny_from_some_host(&self, asked: Asked<'_>, resource: Resource<'_>) -> bool {
+    pub(crate) fn deny_from_some_host(&self, asked: AccessRequest<'_>, resource: Resource<'_>) -> bool {
         let lists = self.0.by_name[tree_index(resource.resource_type())].covering(resource.name());
         let mut rules = lists.flat_map(|rules| rules.of(asked.user));
         rules.any(|rule| rule.acl.permission == Permission::Deny && rule.acl.includes(asked.operation))
     }
 
     /// Whether an ALLOW covers some resource of the type that no DENY covers.
-    pub(crate) fn allow_any(&self, asked: Asked<'_>, resource_type: ResourceType) -> bool {
+    pub(crate) fn allow_any(&self, asked: AccessRequest<'_>, resource_type: ResourceType) -> bool {
         let is_overruled = |allow: &Acl| {
             let is_one_name = allow.pattern_type == PatternType::Literal && *allow.name != *WILDCARD;
             let covers_all = |deny: &Acl| match deny.pattern_type {
@@ -137,13 +137,13 @@ impl Acls {
 
 /// The user, address and operation of an authorization check.
 #[derive(Clone, Copy)]
-pub(crate) struct Asked<'a> {
+pub(crate) struct AccessRequest<'a> {
     pub user: &'a str,
     pub address: Option<IpAddr>,
     pub operation: Operation,
 }
 
-impl Asked<'_> {
+impl AccessRequest<'_> {
     /// Whether one of the user's rules applies to this operation and address.
     fn is_subject_of(self, rule: &Rule) -> bool {
         rule.acl.includes(self.operation) && rule.hosts.contain(self.address)

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forgotten_activation_raises_no_alarm() {
+    fn an_evicted_activation_is_not_reported_as_divergence() {
         let present = image(4, &format!("a.b.{}", "c".repeat(MAX_ACTIVATIONS)));
         assert_eq!(present.activations.len(), MAX_ACTIVATIONS);
         assert_eq!(present.ancestry_of(image(4, "a.b.").position().unwrap()), Contained);

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn disks_are_filled_as_far_as_the_cluster_says() {
+    fn max_disk_usage_follows_the_cluster_setting() {
         assert_eq!(MetadataImage::default().balancer_max_disk_usage(), 95);
         assert_eq!(with(&[(node::BALANCER_MAX_DISK_USAGE_PERCENT.name(), " 80 ")]).balancer_max_disk_usage(), 80);
     }

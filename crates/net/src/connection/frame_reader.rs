@@ -8,7 +8,7 @@ use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::stream::TLS_HANDSHAKE;
 
 /// Buffer size of an idle connection.
-const SMALLEST_READ: usize = 1 << 10;
+const MIN_READ_BYTES: usize = 1 << 10;
 /// Buffer size of a busy connection until it knows the next frame's length.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
 /// The maximum allocation ahead of a frame's bytes, for a sender that has already sent frames half this large.
@@ -20,7 +20,7 @@ const PROGRESS_BYTES: usize = 512 << 10;
 /// The minimum rate of a sender while the budget is exhausted and other connections wait for memory.
 const BYTES_PER_SECOND_WHEN_SPENT: usize = 1 << 20;
 /// The minimum rate at which a connection's first request must arrive.
-const SLOWEST_FIRST_BYTES_PER_SECOND: usize = 64 << 10;
+const MIN_FIRST_REQUEST_BYTES_PER_SECOND: usize = 64 << 10;
 /// Length of HTTP/2's preface: `PRI * HTTP/2.0` and `SM`, each followed by an empty line.
 const HTTP2_PREFACE_BYTES: usize = 24;
 
@@ -147,9 +147,9 @@ impl FrameReader {
         let whole = self.announced().ok().flatten().map(|length| length + 4);
         let target = match whole {
             Some(whole) if received < whole => {
-                whole.min((received * 2).max((2 * self.proven).min(MAX_TRUSTED_BYTES)).max(SMALLEST_READ))
+                whole.min((received * 2).max((2 * self.proven).min(MAX_TRUSTED_BYTES)).max(MIN_READ_BYTES))
             }
-            _ => received + self.proven.clamp(SMALLEST_READ, MAX_FIRST_READ_BYTES),
+            _ => received + self.proven.clamp(MIN_READ_BYTES, MAX_FIRST_READ_BYTES),
         };
         if target > self.buffer.capacity() {
             if target > FREE_BYTES && !self.charge.try_resize(target) {
@@ -175,7 +175,7 @@ impl FrameReader {
     }
 
     /// Notes that bytes have arrived.
-    pub(crate) fn received(&mut self) {
+    pub(crate) fn on_received(&mut self) {
         let now = Instant::now();
         let bytes = self.buffer.len();
         let pace = self.pace.get_or_insert(Pace { began: now, at: now, bytes });
@@ -197,8 +197,8 @@ impl FrameReader {
     }
 
     /// Additional time for a first request, according to the bytes received.
-    pub(crate) fn earned_by_first(&self) -> Duration {
-        self.time_for(SLOWEST_FIRST_BYTES_PER_SECOND)
+    pub(crate) fn first_request_extension(&self) -> Duration {
+        self.time_for(MIN_FIRST_REQUEST_BYTES_PER_SECOND)
     }
 
     fn time_for(&self, bytes_per_second: usize) -> Duration {
@@ -226,7 +226,7 @@ impl FrameReader {
     }
 
     /// Extends the deadline by the time for which the server paused reading.
-    pub(crate) fn forgive(&mut self, waited: Duration) {
+    pub(crate) fn extend_deadline(&mut self, waited: Duration) {
         if let Some(pace) = &mut self.pace {
             pace.began += waited;
             pace.at += waited;
@@ -255,7 +255,7 @@ mod tests {
             let n = spare.min(bytes.len());
             buffer.extend_from_slice(&bytes[..n]);
             bytes = &bytes[n..];
-            reader.received();
+            reader.on_received();
         }
     }
 
@@ -351,7 +351,7 @@ mod tests {
         assert!(fast <= Instant::now() + Duration::from_secs(18), "what is there by now counts by its size");
         feed(&mut reader, &[1; 1000]);
         assert_eq!(deadline(&reader, false), slow, "a little more earns nothing");
-        reader.forgive(Duration::from_secs(5));
+        reader.extend_deadline(Duration::from_secs(5));
         assert_eq!(deadline(&reader, false), slow + Duration::from_secs(5));
         assert_eq!(deadline(&reader, true), fast + Duration::from_secs(5));
     }

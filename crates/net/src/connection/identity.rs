@@ -65,7 +65,7 @@ impl Identity {
     }
 
     /// Counts the connection as one that uses the listener's previous protocol.
-    pub(crate) fn uses_previous_protocol(&mut self) {
+    pub(crate) fn count_previous_protocol(&mut self) {
         self.previous = Some(OfPreviousProtocol::count(&self.metrics, &self.peer));
     }
 
@@ -73,7 +73,7 @@ impl Identity {
     pub(crate) fn skip_optional_authentication(&mut self) {
         if matches!(self.auth, AuthState::Optional(_)) {
             self.auth = AuthState::None;
-            self.uses_previous_protocol();
+            self.count_previous_protocol();
         }
     }
 

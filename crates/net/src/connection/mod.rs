@@ -156,7 +156,7 @@ struct Ending {
     end: End,
     since: Instant,
     /// Whether the client has disconnected, so that responses are discarded.
-    deaf: bool,
+    disconnected: bool,
 }
 
 impl Connection {
@@ -219,10 +219,10 @@ impl Connection {
         // Dispatch all buffered frames before reading, because no frame is dispatched after EOF.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
-        while let Some(responded) = self.pipeline.pop_complete() {
+        while let Some(reply) = self.pipeline.pop_complete() {
             progress = true;
-            match responded {
-                Ok(Reply { frame: Some(frame), .. }) if !self.is_deaf() => self.output.push(frame),
+            match reply {
+                Ok(Reply { frame: Some(frame), .. }) if !self.is_disconnected() => self.output.push(frame),
                 Ok(_) => {}
                 Err(close) => {
                     self.pipeline.clear();
@@ -241,13 +241,13 @@ impl Connection {
         Ok(progress)
     }
 
-    fn is_deaf(&self) -> bool {
-        self.ending.as_ref().is_some_and(|ending| ending.deaf)
+    fn is_disconnected(&self) -> bool {
+        self.ending.as_ref().is_some_and(|ending| ending.disconnected)
     }
 
     /// Stops accepting requests. The connection closes once the pending responses are sent.
     fn end(&mut self, end: End) {
-        self.ending.get_or_insert_with(|| Ending { end, since: Instant::now(), deaf: false });
+        self.ending.get_or_insert_with(|| Ending { end, since: Instant::now(), disconnected: false });
     }
 
     /// Ends a connection whose client has disconnected. Received requests are still carried out,
@@ -255,7 +255,7 @@ impl Connection {
     fn leave(&mut self, end: End) {
         self.end(end);
         if let Some(ending) = &mut self.ending {
-            ending.deaf = true;
+            ending.disconnected = true;
         }
         self.output.clear();
     }
@@ -319,10 +319,10 @@ impl Connection {
                 self.pipeline.push(request, charge);
                 return Ok(());
             }
-            Step::ResponseFuture(response) => self.pipeline.push(Dispatched::responded(response), charge),
+            Step::Respond(response) => self.pipeline.push(Dispatched::from_frame(response), charge),
             // Delay the response rather than the close, because clients retry as soon as they have the response.
             Step::Reject(Some(response), close) => {
-                self.pipeline.push(Dispatched::responded(response).after(self.identity.failure_delay()), charge);
+                self.pipeline.push(Dispatched::from_frame(response).after(self.identity.failure_delay()), charge);
                 self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
             }
             Step::Reject(None, close) => {
@@ -366,7 +366,7 @@ impl Connection {
         }
         if let Some(since) = self.paused.take() {
             let waited = since.elapsed();
-            self.reader.forgive(waited);
+            self.reader.extend_deadline(waited);
             self.opened += waited;
         }
         let (buffer, spare) = self.reader.spare();
@@ -374,7 +374,7 @@ impl Connection {
         match pin!(self.socket.read_buf(&mut limited)).poll(cx) {
             Poll::Pending => false,
             Poll::Ready(Ok(n)) if n > 0 => {
-                self.reader.received();
+                self.reader.on_received();
                 true
             }
             Poll::Ready(Ok(_)) => {
@@ -473,7 +473,9 @@ impl Connection {
                 _ if self.admission.brokers_only => {
                     at_latest(self.opened + BROKERS_FIRST_BYTES, End::FirstRequest(BROKERS_FIRST_BYTES));
                 }
-                Some(began) => at_latest(began + allowed + self.reader.earned_by_first(), End::FirstRequest(allowed)),
+                Some(began) => {
+                    at_latest(began + allowed + self.reader.first_request_extension(), End::FirstRequest(allowed))
+                }
                 // Close silent connections only when slots are scarce, because clients connect to every broker early
                 // and may send nothing for a long time.
                 None if self.shared.limits.is_crowded() => at_latest(self.opened + allowed, End::Silent(allowed)),

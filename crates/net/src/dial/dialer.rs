@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_known_serves_while_the_resolver_fails_or_hangs() {
+    async fn cached_addresses_are_used_while_dns_fails_or_hangs() {
         static LOOKUPS: AtomicUsize = AtomicUsize::new(0);
         let dialer = Dialer::new(|_| match LOOKUPS.fetch_add(1, Ordering::Relaxed) {
             0 => Err(io::Error::other("unknown")),

@@ -117,7 +117,7 @@ impl Provider {
     }
 
     /// Blocks until `attempt` succeeds, fails permanently or times out. Safe to call inside a runtime.
-    pub(crate) fn at_start<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
+    pub(crate) fn retry_at_startup<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
     where
         F: Future<Output = Result<T, ProviderError>>,
     {

@@ -50,7 +50,7 @@ impl Tokens {
 
     /// Blocks until the first token is fetched.
     pub fn prepare(&self) -> Result<(), String> {
-        self.source.provider.at_start(|| self.request()).map(drop)
+        self.source.provider.retry_at_startup(|| self.request()).map(drop)
     }
 
     pub fn subject(&self) -> Option<Arc<str>> {

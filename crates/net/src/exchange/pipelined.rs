@@ -14,7 +14,7 @@ use crate::runtime::{BoxFuture, boxed};
 use crate::stream::Stream;
 
 /// The maximum number of requests that wait for responses.
-const IN_FLIGHT: usize = 64;
+const MAX_IN_FLIGHT: usize = 64;
 
 /// A connection that many callers share. Requests and responses keep the order of the calls.
 ///
@@ -48,8 +48,8 @@ impl PipelinedExchange {
         renewal: impl Renewal,
     ) -> PipelinedExchange {
         let (reader, writer) = stream.into_split();
-        let (outgoing, to_write) = mpsc::channel(IN_FLIGHT);
-        let (expected, to_read) = mpsc::channel(IN_FLIGHT);
+        let (outgoing, to_write) = mpsc::channel(MAX_IN_FLIGHT);
+        let (expected, to_read) = mpsc::channel(MAX_IN_FLIGHT);
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
         let writing = tokio::spawn(boxed(sender.write_all(to_write, renewal)));
         let failure = Arc::default();

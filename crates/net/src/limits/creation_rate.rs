@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_may_come_at_once_and_then_they_come_apart() {
+    fn connections_are_paced_after_a_burst_of_one_second() {
         let start = Instant::now() + Duration::from_secs(10);
         let rate =
             CreationRate { per_second: watch::Sender::new(10), next: Mutex::new(start - Duration::from_secs(10)) };

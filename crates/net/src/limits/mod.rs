@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn where_files_are_few_one_address_has_half_of_the_brokers_space() {
+    async fn one_address_gets_half_of_a_small_broker_reserve() {
         let config = NetworkConfig { max_connections: 1, reserved_for_brokers: 4, ..NetworkConfig::default() };
         let limits = ConnectionLimits::new(&config);
         let (listener, mut places) = (limits.of_listener("A"), Vec::new());

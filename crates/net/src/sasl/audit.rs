@@ -30,7 +30,7 @@ impl AuthenticationLog {
         AuthenticationLog { failures: SharedLogLimiter::new(MAX_FAILURES) }
     }
 
-    pub fn accepted(&self, attempt: Attempt<'_>, identity: &Identity) {
+    pub fn log_success(&self, attempt: Attempt<'_>, identity: &Identity) {
         tracing::info!(
             target: TARGET,
             principal = format!("User:{}", identity.name),
@@ -42,7 +42,7 @@ impl AuthenticationLog {
         );
     }
 
-    pub fn failed(&self, attempt: Attempt<'_>, name: Option<&str>, reason: &str) {
+    pub fn log_failure(&self, attempt: Attempt<'_>, name: Option<&str>, reason: &str) {
         let Some(unlogged) = self.failures.admit() else { return };
         tracing::info!(
             target: TARGET,

@@ -63,7 +63,7 @@ struct Session {
 pub(crate) enum Step {
     /// Serve the frame as an ordinary request.
     Serve(Bytes),
-    ResponseFuture(Frame),
+    Respond(Frame),
     /// Send the response, if any, and close the connection.
     Reject(Option<Frame>, CloseReason),
 }
@@ -164,7 +164,7 @@ impl Authenticator {
                 let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
                 self.stage =
                     Stage::Token { mechanism, is_bare, auth: Progress::Running(ServerAuthenticator::new(mechanism)) };
-                return respond(ErrorCode::None).map(Step::ResponseFuture);
+                return respond(ErrorCode::None).map(Step::Respond);
             }
             (Stage::Begins, None) => {
                 let names = names().collect::<Vec<_>>().join(" or ");
@@ -172,7 +172,7 @@ impl Authenticator {
             }
             _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during authentication".to_owned()),
         };
-        self.server.log.failed(self.attempt(&request.mechanism), None, &reason);
+        self.server.log.log_failure(self.attempt(&request.mechanism), None, &reason);
         Ok(Step::Reject(Some(respond(error)?), CloseReason::because(reason)))
     }
 
@@ -186,7 +186,7 @@ impl Authenticator {
                 error_message: None,
                 ..Default::default()
             })
-            .map(Step::ResponseFuture),
+            .map(Step::Respond),
             Err(message) => respond(SaslAuthenticateResponse {
                 error_code: ErrorCode::SaslAuthenticationFailed.code(),
                 error_message: Some(Str::copy_from(&message)),
@@ -201,7 +201,7 @@ impl Authenticator {
             Ok((token, _)) => {
                 let mut response = Writer::new();
                 token.iter().for_each(|byte| response.i8(byte.cast_signed()));
-                Step::ResponseFuture(response.finish())
+                Step::Respond(response.finish())
             }
             Err(message) => Step::Reject(None, CloseReason::because(message)),
         }
@@ -230,7 +230,7 @@ impl Authenticator {
 
     /// Logs the rejection, and returns the message for the client.
     fn reject(&self, mechanism: Mechanism, rejection: &Rejection) -> String {
-        self.server.log.failed(self.attempt(mechanism.name()), rejection.name.as_deref(), &rejection.reason);
+        self.server.log.log_failure(self.attempt(mechanism.name()), rejection.name.as_deref(), &rejection.reason);
         let during = if self.session.is_some() { "re-authentication" } else { "authentication" };
         let invalid = || {
             format!("Authentication failed during {during} due to invalid credentials with SASL mechanism {mechanism}")
@@ -249,12 +249,12 @@ impl Authenticator {
         let is_by_token = identity.is_by_token;
         let attempt = self.attempt(mechanism.name());
         match &self.session {
-            None => self.server.log.accepted(attempt, identity),
+            None => self.server.log.log_success(attempt, identity),
             Some(old) if old.principal == principal && old.is_by_token == is_by_token => {}
             Some(old) => {
                 let [old, new] = [&old.principal, &principal].map(|it| it.to_string().replacen(':', ".", 1));
                 let message = format!("Cannot change principals during re-authentication from {old}: {new}");
-                self.server.log.failed(attempt, Some(&identity.name), &message);
+                self.server.log.log_failure(attempt, Some(&identity.name), &message);
                 return Err(message);
             }
         }

@@ -130,12 +130,12 @@ impl SaslServer {
         for server in servers {
             if let Some(mechanism) = server.clone().mechanism_with(name.to_owned(), password.to_owned()).await {
                 let identity = Identity { name: name.into(), is_by_token: false, expires: None };
-                server.log.accepted(attempt(mechanism.name()), &identity);
+                server.log.log_success(attempt(mechanism.name()), &identity);
                 return true;
             }
         }
         if let Some(server) = servers.first() {
-            server.log.failed(attempt(""), Some(name), "no such user, or a wrong password");
+            server.log.log_failure(attempt(""), Some(name), "no such user, or a wrong password");
         }
         false
     }

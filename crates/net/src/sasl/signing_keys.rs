@@ -33,7 +33,7 @@ pub(super) struct SigningKeys {
 impl SigningKeys {
     /// Blocks until the keys are fetched or the retries are exhausted.
     pub fn start(source: KeySource) -> Result<SigningKeys, String> {
-        let first = match source.provider.at_start(|| source.fetch()) {
+        let first = match source.provider.retry_at_startup(|| source.fetch()) {
             Err(why) if !source.is_required => {
                 tracing::warn!("OAUTHBEARER authentication fails until signing keys (JWKS) are loaded from {why}");
                 None

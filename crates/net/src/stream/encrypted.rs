@@ -89,7 +89,7 @@ impl Encrypted {
     }
 
     /// Replaces a TLS error with a readable explanation, and logs it on the client side.
-    fn explained(&mut self, error: io::Error) -> io::Error {
+    fn explain(&mut self, error: io::Error) -> io::Error {
         let is_client = matches!(self.tls, TlsStream::Client(_));
         let Some(why) = explain_io(&error, if is_client { Side::Client } else { Side::Server }) else { return error };
         if is_client {
@@ -129,7 +129,7 @@ impl AsyncRead for Encrypted {
                 Poll::Pending | Poll::Ready(Ok(())) => break,
                 // Many clients close without `close_notify`. Our protocols detect truncated messages themselves.
                 Poll::Ready(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => break,
-                Poll::Ready(Err(error)) => self.failure = Some(self.explained(error)),
+                Poll::Ready(Err(error)) => self.failure = Some(self.explain(error)),
             }
         }
         Poll::Ready(self.failure.take_if(|_| buf.filled().len() == start).map_or(Ok(()), Err))

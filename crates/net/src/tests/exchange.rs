@@ -31,7 +31,7 @@ async fn server(requests: usize, response: Vec<u8>) -> Stream {
 }
 
 /// A response whose throttle time equals its correlation ID.
-fn respond(id: i32) -> Vec<u8> {
+fn response_frame(id: i32) -> Vec<u8> {
     let response = ApiVersionsResponse { throttle_time_ms: id, ..Default::default() };
     encode_response(ApiKey::ApiVersions, VERSION, id, &response).unwrap().into_contiguous().to_vec()
 }
@@ -42,10 +42,10 @@ async fn only_the_response_to_the_request_is_taken() {
         let mut exchange = Exchange::new(server(1, sent).await, None, MAX_BYTES);
         exchange.ask(&ApiVersionsRequest::default(), VERSION).await
     };
-    assert_eq!(ask(respond(0)).await.unwrap().error_code, 0);
+    assert_eq!(ask(response_frame(0)).await.unwrap().error_code, 0);
     for (sent, expected) in [
-        (respond(1), "out of order"),
-        ([respond(0), respond(1)].concat(), "without a request"),
+        (response_frame(1), "out of order"),
+        ([response_frame(0), response_frame(1)].concat(), "without a request"),
         (b"HTTP/1.1 400".to_vec(), "does not speak Kafka's protocol"),
         (vec![0xff; 4], "does not speak Kafka's protocol"),
     ] {
@@ -57,7 +57,8 @@ async fn only_the_response_to_the_request_is_taken() {
 
 #[tokio::test]
 async fn pipelined_callers_get_their_own_responses_and_a_timeout_ends_the_connection() {
-    let exchange = PipelinedExchange::start(server(2, [respond(0), respond(1)].concat()).await, None, MAX_BYTES);
+    let exchange =
+        PipelinedExchange::start(server(2, [response_frame(0), response_frame(1)].concat()).await, None, MAX_BYTES);
     let request = ApiVersionsRequest::default();
     let (first, second) = tokio::join!(exchange.ask(&request, VERSION, LIMIT), exchange.ask(&request, VERSION, LIMIT));
     assert_eq!([first.unwrap().throttle_time_ms, second.unwrap().throttle_time_ms], [0, 1]);

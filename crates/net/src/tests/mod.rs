@@ -338,7 +338,7 @@ fn what_was_sent_before_a_client_hung_up_is_carried_out() {
 }
 
 #[test]
-fn a_slow_reader_waits_for_itself() {
+fn a_slow_reader_delays_only_itself() {
     let net = serve(NetworkConfig { max_in_flight_requests: 4, ..config() });
     let mut slow = net.connect();
     let requests: Vec<u8> = (0..60).flat_map(|id| request(b'b', id)).collect();
@@ -414,7 +414,7 @@ fn one_address_gets_its_share_of_connections() {
 }
 
 #[test]
-fn a_full_house_accepts_when_somebody_leaves() {
+fn at_max_connections_a_client_is_accepted_when_another_disconnects() {
     let net = serve(NetworkConfig { max_connections: 1, ..config() });
     let mut first = net.connect();
     first.write_all(&request(b'e', 1)).unwrap();

@@ -161,7 +161,7 @@ fn large_requests_and_responses_arrive_whole() {
 }
 
 #[test]
-fn a_listener_that_is_being_closed_takes_both_protocols_and_counts_the_previous() {
+fn a_listener_being_secured_accepts_both_protocols_and_counts_the_previous() {
     let keys = Keys::new("ours");
     let with =
         |previous, security| serve_secured(config(), None, ListenerSecurity { previous: Some(previous), ..security });
@@ -238,7 +238,7 @@ async fn who(Extension(caller): Extension<Caller>) -> String {
 }
 
 #[tokio::test]
-async fn a_closed_controller_serves_grpc_only_to_nodes_that_it_knows() {
+async fn a_secured_controller_serves_grpc_only_to_authenticated_nodes() {
     let keys = Keys::new("ours");
     let node = keys.issue("node");
     for (security, good, principal) in [

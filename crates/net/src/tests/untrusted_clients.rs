@@ -62,7 +62,7 @@ fn a_first_request_that_dribbles_in_ends_the_connection() {
 }
 
 #[test]
-fn who_says_nothing_may_stay_until_places_are_scarce() {
+fn silent_connections_stay_open_until_slots_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
@@ -85,7 +85,7 @@ fn who_says_nothing_may_stay_until_places_are_scarce() {
 }
 
 #[test]
-fn who_begins_http2_and_stops_is_hung_up_on() {
+fn a_stalled_http2_handshake_is_disconnected() {
     let net = with_grpc(NetworkConfig { first_request_timeout: Duration::from_millis(50), ..config() });
     for begun in [4, 23] {
         let mut socket = net.connect();
@@ -97,7 +97,7 @@ fn who_begins_http2_and_stops_is_hung_up_on() {
 }
 
 #[test]
-fn a_full_house_still_lets_brokers_in_and_no_client() {
+fn at_max_connections_only_brokers_are_accepted() {
     let net = with_grpc(NetworkConfig { max_connections: 2, ..config() });
     let mut clients: Vec<TcpStream> = (0..2).map(|_| net.connect()).collect();
     for (id, socket) in clients.iter_mut().enumerate() {
@@ -156,7 +156,7 @@ fn a_storm_of_connects_waits_and_nobody_is_rejected() {
 }
 
 #[test]
-fn a_spent_budget_is_won_back_from_who_does_not_go_on() {
+fn an_exhausted_budget_is_reclaimed_from_stalled_clients() {
     let limits = NetworkConfig { queued_max_bytes: 8 << 20, frame_timeout: Duration::from_millis(600), ..config() };
     let net = serve(limits);
     let hold = || {

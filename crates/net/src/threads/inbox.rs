@@ -16,7 +16,7 @@ pub(crate) struct Inbox {
 #[derive(Default)]
 struct Waiting {
     arrivals: VecDeque<Accepted>,
-    questions: Vec<oneshot::Sender<()>>,
+    probes: Vec<oneshot::Sender<()>>,
     closed: bool,
 }
 
@@ -35,10 +35,10 @@ impl Inbox {
 
     /// Sends a liveness probe. The thread responds unless a request blocks it.
     pub(crate) fn ask(&self) -> oneshot::Receiver<()> {
-        let (response, responded) = oneshot::channel();
-        self.waiting.lock().questions.push(response);
+        let (response, receiver) = oneshot::channel();
+        self.waiting.lock().probes.push(response);
         self.changed.notify_one();
-        responded
+        receiver
     }
 
     /// Closes the inbox; the thread ends. Returns the connections that are still waiting.
@@ -56,7 +56,7 @@ impl Inbox {
         loop {
             {
                 let mut waiting = self.waiting.lock();
-                for response in waiting.questions.drain(..) {
+                for response in waiting.probes.drain(..) {
                     // The prober may have stopped waiting.
                     let _ = response.send(());
                 }

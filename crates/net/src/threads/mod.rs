@@ -124,13 +124,13 @@ impl NetworkThreads {
     /// closed, so that clients reconnect to another thread immediately instead of timing out. A replaced thread ends
     /// when its request returns.
     pub async fn replace_stuck(&self, max_wait: Duration) {
-        let questions: Vec<(usize, Arc<Inbox>, _)> = {
+        let probes: Vec<(usize, Arc<Inbox>, _)> = {
             let threads = self.threads.lock();
             threads.iter().map(|thread| (thread.index, Arc::clone(&thread.inbox), thread.inbox.ask())).collect()
         };
         let deadline = tokio::time::Instant::now() + max_wait;
-        for (index, inbox, responded) in questions {
-            if tokio::time::timeout_at(deadline, responded).await.is_err() {
+        for (index, inbox, receiver) in probes {
+            if tokio::time::timeout_at(deadline, receiver).await.is_err() {
                 self.replace(index, &inbox);
             }
         }

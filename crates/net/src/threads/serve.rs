@@ -20,7 +20,7 @@ use crate::metrics::{ListenerMetrics, OpenConnection};
 use crate::stream::{DetachedStream, OpenSockets, Stream, TLS_HANDSHAKE};
 
 /// The maximum number of log lines about rejected connections, per listener in ten seconds.
-const REJECTION_LINES: u32 = 20;
+const MAX_REJECTION_LINES: u32 = 20;
 
 /// What the connections of one listener share.
 pub(crate) struct ListenerState {
@@ -56,7 +56,7 @@ pub(crate) struct Accepted {
 impl ListenerState {
     pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
         let pending_authentications = PendingAuthentications::default();
-        let rejections = SharedLogLimiter::new(REJECTION_LINES);
+        let rejections = SharedLogLimiter::new(MAX_REJECTION_LINES);
         let handshakes = HandshakeThreads::for_listeners();
         Arc::new(ListenerState { security, http2, metrics, pending_authentications, handshakes, rejections })
     }
@@ -176,7 +176,7 @@ async fn begin(
     stream.provisional = provisional.clone();
     identity.provisional = provisional;
     if previous.is_some() {
-        identity.uses_previous_protocol();
+        identity.count_previous_protocol();
     }
     if let Some(sasl) = security.sasl.clone().filter(|_| previous != Some(PreviousProtocol::Plaintext)) {
         if let Some(mut knows_users) = security.knows_users.clone() {

@@ -169,7 +169,7 @@ fn write_log_starts(directory: &Arc<Directory>, replicas: &[Arc<Partition>], cor
         return directory.write_failed(core, &error);
     }
     drop(last);
-    starts.into_iter().for_each(|(replica, start)| replica.start_checkpointed(directory, start));
+    starts.into_iter().for_each(|(replica, start)| replica.on_start_checkpointed(directory, start));
 }
 
 /// Writes the files whose content has changed.

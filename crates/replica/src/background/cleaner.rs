@@ -68,7 +68,7 @@ impl Cleaner {
     }
 
     /// Whether this thread should end, because the cleaner was stopped or has fewer threads now.
-    fn leaves(&self, thread: usize) -> bool {
+    fn exit_if_unneeded(&self, thread: usize) -> bool {
         let mut state = self.state.lock();
         let leaves = state.stop || thread >= state.threads();
         if leaves {
@@ -178,7 +178,7 @@ impl Throttler for Cleaner {
 /// Compacts logs until the cleaner is stopped, this thread is no longer needed, or the replicas are
 /// dropped.
 pub(crate) fn drive(cleaner: &Cleaner, thread: usize, inner: &Weak<Replicas>) {
-    while !cleaner.leaves(thread) {
+    while !cleaner.exit_if_unneeded(thread) {
         let Some(replicas) = inner.upgrade() else { return };
         let cleaned = cleaner.clean_one(&replicas);
         drop(replicas);

@@ -117,7 +117,7 @@ impl Drivers for Threads {
         Ok(())
     }
 
-    fn stream_begun(&self, core: &Arc<Core>, stream: &Arc<FetchStream>) {
+    fn start_fetch_stream(&self, core: &Arc<Core>, stream: &Arc<FetchStream>) {
         self.runtime.spawn(boxed(dialer::drive(Arc::clone(core), Arc::clone(stream))));
     }
 

@@ -41,7 +41,7 @@ impl FlushRound {
             }
         }
         let now = core.now();
-        directory.disk.flush_began(now);
+        directory.disk.on_flush_start(now);
         let awaited_since = is_awaited.then_some(now);
         FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), journalled, tickets, awaited_since }
     }
@@ -57,15 +57,15 @@ impl FlushRound {
         let Self { core, directory, tickets, awaited_since, .. } = self;
         let is_crowded = directory.files.journal().is_crowded();
         if uses_journal || is_crowded {
-            directory.turns.used(core.now(), is_crowded);
+            directory.turns.record_use(core.now(), is_crowded);
         }
-        let progressed = || directory.disk.progressed(core.now());
+        let record_progress = || directory.disk.record_progress(core.now());
         let all: Vec<&FlushTicket> = tickets.iter().map(|(_, ticket)| ticket).collect();
-        directory.files.begin_syncs(&all, &progressed);
-        progressed();
+        directory.files.begin_syncs(&all, &record_progress);
+        record_progress();
         for ticket in all {
             log_sync_error(ticket.sync());
-            progressed();
+            record_progress();
         }
         let held = HeldWakes::begin();
         for (partition, ticket) in tickets {
@@ -73,7 +73,7 @@ impl FlushRound {
         }
         drop(held);
         let now = core.now();
-        directory.disk.flush_ended(now);
+        directory.disk.on_flush_end(now);
         if let Some(since) = awaited_since {
             directory.disk.record_flush_time(now.since(since));
         }
@@ -100,7 +100,7 @@ impl FlushRound {
             }
             Err(error) => directory.fail(&self.core, &error),
         }
-        directory.disk.progressed(self.core.now());
+        directory.disk.record_progress(self.core.now());
     }
 }
 
@@ -109,7 +109,7 @@ pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
     while let Some(dirty) = directory.flushes.next(|| core.now()) {
         let mut dirty = dirty.into_iter();
         while dirty.len() > 0 && !directory.is_offline() {
-            FlushRound::begin(core, directory, dirty.by_ref().take(directory.flushed_together_max())).complete();
+            FlushRound::begin(core, directory, dirty.by_ref().take(directory.max_logs_per_flush())).complete();
         }
     }
 }

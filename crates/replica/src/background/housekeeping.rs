@@ -61,7 +61,7 @@ impl Housekeeping {
     /// Does the queued work and everything that is due.
     pub fn run(&mut self, inner: &Replicas, work: HousekeepingWork) {
         let core = &inner.core;
-        check_cut_off_leaders(inner);
+        check_isolated_leaders(inner);
         self.report_lost_contact(core);
         core.incidents.log_due(core.now());
         for directory in work.failed {
@@ -177,7 +177,7 @@ fn next_copy(core: &Core) -> Option<MonotonicTime> {
 
 /// Without a controller, leaders depend on their followers. This asks the followers whether they
 /// still follow, and fails the requests that wait on a leader that cannot continue.
-fn check_cut_off_leaders(inner: &Replicas) {
+fn check_isolated_leaders(inner: &Replicas) {
     let core = &inner.core;
     let now = inner.core.now();
     let was_paused = core.contact.detect_pause(now);
@@ -186,7 +186,7 @@ fn check_cut_off_leaders(inner: &Replicas) {
     }
     if !core.contact.may_wait(now, FollowerConfirmation::Missing) {
         for partition in inner.replicas() {
-            partition.fail_waiters_if_cut_off();
+            partition.fail_waiters_if_isolated();
         }
     }
 }

@@ -40,7 +40,7 @@ async fn send_commits(core: &Core, remote: &Remote) {
         let mut has_progress = batches.is_empty();
         for batch in batches {
             let response = core.link.alter_remote_logs(batch.requests()).await;
-            has_progress |= batch.responded(remote, &response);
+            has_progress |= batch.on_response(remote, &response);
         }
         if has_progress {
             pause = MIN_COMMIT_PAUSE;

@@ -35,7 +35,7 @@ impl WriteBehind {
         let directory = Arc::clone(directory);
         let mut turn = WriteBehind { core, directory, unwritten: Vec::new(), unsynced: Vec::new() };
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
-        let journalled = journalled.inspect_err(|error| turn.journal_failed(error)).ok()?;
+        let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
         // Journalled partitions that are not in the map have been deleted, or are being closed under the journal pin.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
@@ -45,7 +45,7 @@ impl WriteBehind {
     /// Returns whether there is more to do.
     pub fn step(&mut self) -> bool {
         // Use at most half of the open file budget, and leave the rest to group commits.
-        let has_space = self.unsynced.len() < self.directory.flushed_together_max() / 2;
+        let has_space = self.unsynced.len() < self.directory.max_logs_per_flush() / 2;
         // Read before `is_offline`: a failed close takes the directory offline, then drops the pin.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
         if self.directory.is_offline() {
@@ -60,7 +60,7 @@ impl WriteBehind {
         } else {
             match self.directory.files.journal().release() {
                 Ok(()) => self.schedule_rest(),
-                Err(error) => self.journal_failed(&error),
+                Err(error) => self.on_journal_error(&error),
             }
             return false;
         };
@@ -99,7 +99,7 @@ impl WriteBehind {
         are_synced
     }
 
-    fn journal_failed(&self, error: &LogError) {
+    fn on_journal_error(&self, error: &LogError) {
         if error.is_transient() {
             tracing::debug!(directory = %self.directory.path.display(), "journal maintenance is postponed: {error}");
             self.postpone();
@@ -115,7 +115,7 @@ impl WriteBehind {
 
     fn schedule_rest(&self) {
         if self.directory.files.journal().has_entries() {
-            self.directory.turns.used(self.core.now(), false);
+            self.directory.turns.record_use(self.core.now(), false);
         }
     }
 }

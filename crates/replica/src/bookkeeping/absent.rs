@@ -86,7 +86,7 @@ impl AbsentReplicas {
 
     /// Clears the missing replicas after a new registration. The image with that registration will
     /// show which replicas the metadata counts on.
-    pub fn registered(&self) {
+    pub fn on_registered(&self) {
         self.set_missing(MissingReplicas::default());
     }
 

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_kept_while_somebody_asks_for_them() {
+    fn cached_timestamps_expire_when_unused() {
         let times = RecordTimes::default();
         let at = TopicIdPartition { topic_id: TopicId::ZERO, partition: 0 };
         let minute = |minute: u64| MonotonicTime::from_millis(minute * 60_000);

@@ -87,11 +87,11 @@ impl ReplicaManager {
         if positions.is_empty() {
             return nothing;
         }
-        let (sender, responded) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let inner = Arc::downgrade(&self.inner);
         let manager = self.clone();
         let measure = move || {
-            let (lag, missing) = manager.look_at(&positions);
+            let (lag, missing) = manager.measure_positions(&positions);
             drop((manager, positions));
             // The caller may have stopped waiting.
             let _ = sender.send(lag);
@@ -105,11 +105,14 @@ impl ReplicaManager {
         };
         tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
         // The channel closes without a result if the broker is shutting down or the measurement has panicked.
-        responded.await.unwrap_or(nothing)
+        receiver.await.unwrap_or(nothing)
     }
 
     /// Measures the positions. Also returns the first unread records whose times are not in memory.
-    fn look_at(&self, positions: &[Option<(Arc<Partition>, Offset)>]) -> (Vec<Option<ConsumerLag>>, Vec<Position>) {
+    fn measure_positions(
+        &self,
+        positions: &[Option<(Arc<Partition>, Offset)>],
+    ) -> (Vec<Option<ConsumerLag>>, Vec<Position>) {
         let core = &self.inner.core;
         let now = core.now();
         let wall = core.wall_time();

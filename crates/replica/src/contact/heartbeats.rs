@@ -68,8 +68,8 @@ impl Contact {
     }
 
     /// Records that this broker has registered again.
-    pub fn registered(&self) {
-        self.change(ControllerContact::registered);
+    pub fn on_registered(&self) {
+        self.change(ControllerContact::on_registered);
     }
 
     /// Whether a controller responded within the session timeout. If so, no other broker leads this broker's

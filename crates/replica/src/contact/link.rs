@@ -46,7 +46,7 @@ pub trait ControllerLink: Send + Sync + 'static {
     ///
     /// The default does nothing. That suits brokers with a single log directory that does not fail:
     /// the controller knows it from their registration.
-    fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
+    fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         let _ = (at, actual, recorded);
     }
 }

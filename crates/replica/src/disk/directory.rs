@@ -230,7 +230,7 @@ impl<O: DirectoryOwner> Directory<O> {
     /// Records that a write failed because the disk is full. Nothing was left half-written, and the
     /// write may be tried again.
     pub fn out_of_space(&self) {
-        self.space.exhausted(&self.path);
+        self.space.mark_exhausted(&self.path);
     }
 
     /// The error for a client whose write was rejected.
@@ -254,7 +254,7 @@ impl<O: DirectoryOwner> Directory<O> {
     }
 
     /// How many logs may be flushed together. Each keeps its files open until all are synced.
-    pub fn flushed_together_max(&self) -> usize {
+    pub fn max_logs_per_flush(&self) -> usize {
         let bound = self.files.file_system().open_files().map_or(usize::MAX, |files| files.limit() / 2);
         bound.max(MIN_FLUSHED_TOGETHER)
     }

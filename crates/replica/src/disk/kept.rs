@@ -87,7 +87,7 @@ fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: Topi
 
 /// Schedules the removal of the files of replicas that are no longer in `KeptReplicas`.
 pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
-    let paths = files.give_up_partitions(replicas).unwrap_or_else(|error| {
+    let paths = files.retire_kept_partitions(replicas).unwrap_or_else(|error| {
         // Even a rename can fail on a full disk.
         tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
         replicas.iter().map(|kept| files.kept_path(kept)).collect()

@@ -74,9 +74,9 @@ impl Quarantine {
     }
 
     /// Schedules the removal of the first matching entry's files. Returns false if there is no such entry.
-    pub fn release(&self, files: &LogDirectory, retired: &RetiredReplicas, is_it: impl Fn(&Entry) -> bool) -> bool {
+    pub fn release(&self, files: &LogDirectory, retired: &RetiredReplicas, is_match: impl Fn(&Entry) -> bool) -> bool {
         let mut entries = self.0.lock();
-        let Some(index) = entries.iter().position(is_it) else { return false };
+        let Some(index) = entries.iter().position(is_match) else { return false };
         let path = files.quarantine_path(&entries.remove(index).files);
         tracing::info!(path = %path.display(), "removing files from quarantine");
         retired.add(path, MonotonicTime::default());

@@ -9,7 +9,7 @@ use raftsman_log::dir::LogDirectory;
 use raftsman_types::MonotonicTime;
 
 /// The most files that are removed in one step, because the housekeeping thread has other work.
-const FILES_AT_ONCE: usize = 32;
+const MAX_FILES_PER_STEP: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct RetiredReplicas {
@@ -34,7 +34,7 @@ impl RetiredReplicas {
         let _removing = self.removing.lock();
         let is_due = |due: MonotonicTime| now.is_none_or(|now| due <= now);
         let Some(next) = self.waiting.lock().first().filter(|(due, _)| is_due(*due)).cloned() else { return false };
-        let is_done = files.remove_retired(&next.1, FILES_AT_ONCE).unwrap_or_else(|error| {
+        let is_done = files.remove_retired(&next.1, MAX_FILES_PER_STEP).unwrap_or_else(|error| {
             tracing::warn!(path = %next.1.display(), "cannot remove a deleted replica, the next startup tries again: {error}");
             true
         });

@@ -75,7 +75,7 @@ impl DiskSpace {
     }
 
     /// Records that a write failed because the disk is full.
-    pub fn exhausted(&self, directory: &Path) {
+    pub fn mark_exhausted(&self, directory: &Path) {
         self.until_check.store(0, Ordering::Relaxed);
         self.free_bytes.store(0, Ordering::Relaxed);
         self.set_level(SpaceLevel::Exhausted, directory);
@@ -176,7 +176,7 @@ mod tests {
         assert_eq!(at(98_001), SpaceLevel::Exhausted);
         assert_eq!(at(96_000), SpaceLevel::Reserve, "slightly more than the reserve has to be free");
         assert_eq!(at(95_600), SpaceLevel::Sufficient);
-        disk_space.exhausted(directory);
+        disk_space.mark_exhausted(directory);
         assert_eq!(disk_space.last_level(), SpaceLevel::Exhausted);
         assert_eq!(at(50_000), SpaceLevel::Sufficient, "the next write looks");
     }

@@ -46,7 +46,7 @@ impl ScheduleState {
 
 impl TurnSchedule {
     /// Records that the journal has accepted entries, or has rejected some for lack of space.
-    pub fn used(&self, now: MonotonicTime, is_crowded: bool) {
+    pub fn record_use(&self, now: MonotonicTime, is_crowded: bool) {
         let mut state = self.state.lock();
         let is_sooner = state.used.is_none() || (is_crowded && !state.is_crowded);
         state.used = Some((state.used.map_or(now, |(first, _)| first), now));
@@ -102,16 +102,16 @@ mod tests {
     fn a_turn_is_due_when_the_journal_is_quiet_old_or_crowded() {
         let (schedule, at) = (TurnSchedule::default(), MonotonicTime::from_millis);
         assert!(!schedule.take_due(at(1_000)), "it was never used");
-        schedule.used(at(1_000), false);
+        schedule.record_use(at(1_000), false);
         assert!(!schedule.take_due(at(1_199)) && schedule.take_due(at(1_200)) && !schedule.take_due(at(1_900)));
         for ms in (2_000..7_000).step_by(100) {
-            schedule.used(at(ms), false);
+            schedule.record_use(at(ms), false);
             assert_eq!(schedule.take_due(at(ms + 100)), ms == 6_900);
         }
-        schedule.used(at(8_000), true);
+        schedule.record_use(at(8_000), true);
         assert!(schedule.take_due(at(8_000)));
         schedule.postpone(at(8_000));
-        schedule.used(at(8_001), true);
+        schedule.record_use(at(8_001), true);
         assert!(!schedule.take_due(at(8_999)) && schedule.take_due(at(9_000)));
     }
 }

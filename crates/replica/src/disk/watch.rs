@@ -74,12 +74,12 @@ impl DiskWatch {
         self.writes.is_stuck()
     }
 
-    pub fn flush_began(&self, now: MonotonicTime) {
+    pub fn on_flush_start(&self, now: MonotonicTime) {
         self.state.lock().waits_since = Some(now);
     }
 
     /// Records that one step of the flush is done.
-    pub fn progressed(&self, now: MonotonicTime) {
+    pub fn record_progress(&self, now: MonotonicTime) {
         let mut state = self.state.lock();
         let Some(since) = state.waits_since.replace(now) else { return };
         self.notice_gap(&mut state, now);
@@ -89,8 +89,8 @@ impl DiskWatch {
         }
     }
 
-    pub fn flush_ended(&self, now: MonotonicTime) {
-        self.progressed(now);
+    pub fn on_flush_end(&self, now: MonotonicTime) {
+        self.record_progress(now);
         self.state.lock().waits_since = None;
     }
 
@@ -193,14 +193,14 @@ mod tests {
     #[test]
     fn one_long_step_is_a_stall_and_many_short_ones_are_not() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.flush_began(at(0));
+        watch.on_flush_start(at(0));
         for step in 1..10 {
             assert!(!is_stalled(&watch, step * 1500));
-            watch.progressed(at(step * 1500));
+            watch.record_progress(at(step * 1500));
         }
-        watch.flush_ended(at(15_000));
+        watch.on_flush_end(at(15_000));
         assert!(!is_stalled(&watch, 100_000), "it has nothing to do");
-        watch.flush_began(at(100_000));
+        watch.on_flush_start(at(100_000));
         assert!(!is_stalled(&watch, 101_999));
         assert!(is_stalled(&watch, 102_000));
     }
@@ -226,18 +226,18 @@ mod tests {
     #[test]
     fn a_disk_is_trusted_again_after_working_for_as_long_as_it_stalled() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.flush_began(at(0));
+        watch.on_flush_start(at(0));
         assert!(is_stalled(&watch, 4900));
-        watch.flush_ended(at(5000));
+        watch.on_flush_end(at(5000));
         assert!(is_stalled(&watch, 5000), "it has to work normally first");
-        watch.flush_began(at(6000));
-        watch.flush_ended(at(6100));
+        watch.on_flush_start(at(6000));
+        watch.on_flush_end(at(6100));
         assert!(is_stalled(&watch, 9999));
         assert!(!is_stalled(&watch, 10_000));
         assert!(!is_stalled(&watch, 20_000));
-        watch.flush_began(at(20_000));
+        watch.on_flush_start(at(20_000));
         assert!(is_stalled(&watch, 119_900));
-        watch.flush_ended(at(120_000));
+        watch.on_flush_end(at(120_000));
         assert!(is_stalled(&watch, 149_999));
         assert!(!is_stalled(&watch, 150_000), "the time after a long stall is limited");
     }
@@ -246,7 +246,7 @@ mod tests {
     fn a_disk_is_hung_long_after_it_has_stalled() {
         let is_hung = |watch: &DiskWatch, ms| (is_stalled(watch, ms), watch.is_hung(at(ms), Duration::ZERO));
         let watch = DiskWatch::new(WAIT_TIMEOUT);
-        watch.flush_began(at(0));
+        watch.on_flush_start(at(0));
         assert_eq!([is_hung(&watch, 9999), is_hung(&watch, 10_000)], [(true, false), (true, true)]);
         assert!(DiskWatch::new(WAIT_TIMEOUT).is_hung(at(0), HUNG_FACTOR * WAIT_TIMEOUT));
 
@@ -261,15 +261,15 @@ mod tests {
     fn a_pause_of_the_process_does_not_count_as_a_stalled_disk() {
         let watch = DiskWatch::new(WAIT_TIMEOUT);
         assert!(!is_stalled(&watch, 100));
-        watch.flush_began(at(110));
+        watch.on_flush_start(at(110));
         let write = watch.begin_write(at(110));
         // The process is paused until 9000. The flush and the write return as it continues, before
         // the next check.
-        watch.flush_ended(at(9000));
+        watch.on_flush_end(at(9000));
         drop(write);
         assert!(!watch.is_stalled(at(9001), Path::new("data")));
         // The same again, but this time the disk really stalls.
-        watch.flush_began(at(9100));
+        watch.on_flush_start(at(9100));
         let _write = watch.begin_write(at(9100));
         assert!(!watch.is_stalled(at(20_000), Path::new("data")));
         assert!(!watch.is_write_stuck());

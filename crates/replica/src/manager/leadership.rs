@@ -14,9 +14,9 @@ impl ReplicaManager {
     /// Records the controller's response to a heartbeat that was sent at `sent`. This broker is certain of its
     /// leaderships for one session from then on. Returns whether the response counts as contact. It does not if the
     /// broker was fenced and its metadata does not show that yet.
-    pub fn controller_heard(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
+    pub fn on_controller_response(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
         let core = &self.inner.core;
-        core.controller_heard(core.now() - sent.elapsed(), response)
+        core.on_controller_response(core.now() - sent.elapsed(), response)
     }
 
     /// Whether a controller responded within the session timeout.
@@ -32,7 +32,7 @@ impl ReplicaManager {
 
     /// Records that the controllers no longer know this broker's registration, so other brokers may
     /// lead its partitions. This lasts until it has registered again.
-    pub fn deposed(&self) {
+    pub fn on_deposed(&self) {
         self.inner.core.contact.depose();
     }
 

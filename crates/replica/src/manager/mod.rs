@@ -106,7 +106,7 @@ pub(crate) trait Drivers: Send + Sync {
     }
 
     /// Starts the task that keeps a stream to a leader open.
-    fn stream_begun(&self, _: &Arc<Core>, _: &Arc<FetchStream>) {}
+    fn start_fetch_stream(&self, _: &Arc<Core>, _: &Arc<FetchStream>) {}
 
     /// Stops the cleaner and the tasks. The other threads end with their queues.
     fn stop(&self) {}
@@ -175,7 +175,7 @@ impl ReplicaManager {
     }
 
     /// Appends records on this thread and returns once the log has them. For acks=all, wait for
-    /// [`committed`](ReplicaManager::committed) afterwards. This method checks no schemas, so Produce uses an
+    /// [`await_commit`](ReplicaManager::await_commit) afterwards. This method checks no schemas, so Produce uses an
     /// [`appender`](ReplicaManager::appender) instead.
     ///
     /// # Errors
@@ -202,7 +202,7 @@ impl ReplicaManager {
     /// # Errors
     /// After `NotLeaderOrFollower`, `NotEnoughReplicasAfterAppend` and `TimedOut` the record may
     /// still be committed.
-    pub fn committed(
+    pub fn await_commit(
         &self,
         at: TopicIdPartition,
         leader_epoch: LeaderEpoch,
@@ -224,7 +224,7 @@ impl ReplicaManager {
 
     /// Deletes the records below an offset on this broker, or below the high watermark if the
     /// offset is -1 (KIP-107). The followers delete them when they learn of it:
-    /// [`deleted`](ReplicaManager::deleted) waits for that.
+    /// [`await_deletion`](ReplicaManager::await_deletion) waits for that.
     ///
     /// # Errors
     /// [`DeleteRecordsError`]. Nothing was deleted, except after `Storage`, when that is unknown.
@@ -238,7 +238,7 @@ impl ReplicaManager {
     /// # Errors
     /// After `NotLeaderOrFollower`, `Storage` and `TimedOut` some replicas may have deleted the
     /// records.
-    pub fn deleted(
+    pub fn await_deletion(
         &self,
         at: TopicIdPartition,
         deleted: RecordsDeleted,
@@ -249,7 +249,7 @@ impl ReplicaManager {
             let partition = partition?;
             let moved = tokio::time::timeout_at(
                 deadline.max(Instant::now() + OWN_DISK_TIMEOUT),
-                partition.remote_start_moved(deleted),
+                partition.wait_for_remote_start(deleted),
             );
             let tiered_start = moved.await.map_err(|_| DeleteRecordsError::TimedOut)??;
             let mut waiting = match partition.wait_for_deletion(deleted)? {
@@ -273,7 +273,7 @@ impl ReplicaManager {
     }
 
     /// Reads committed records for a consumer. May block on the disk; async code uses
-    /// [`fetched`](ReplicaManager::fetched).
+    /// [`await_fetch`](ReplicaManager::await_fetch).
     ///
     /// # Errors
     /// [`FetchError`].
@@ -286,7 +286,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// [`FetchError`].
-    pub async fn fetched(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
+    pub async fn await_fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
         let partition = self.replica(at)?;
         let fetched = match partition.fetch_without_waiting(read) {
             Ok(Ok(fetched)) => return Ok(fetched),
@@ -369,7 +369,7 @@ impl Replicas {
         let mut streams = self.streams.lock();
         let stream = streams.entry((leader, index)).or_insert_with(|| {
             let stream = FetchStream::new(&self.core, leader);
-            self.drivers.stream_begun(&self.core, &stream);
+            self.drivers.start_fetch_stream(&self.core, &stream);
             stream
         });
         Arc::clone(stream)

@@ -16,7 +16,11 @@ const MAX_BUCKET_TIMEOUT: Duration = Duration::from_secs(3600);
 impl ReplicaManager {
     /// Completes when all records that were acknowledged to producers have been committed, when that will not happen,
     /// or at the deadline.
-    pub fn acked_committed(&self, at: TopicIdPartition, deadline: Instant) -> impl Future<Output = ()> + Send + use<> {
+    pub fn wait_for_acked_commit(
+        &self,
+        at: TopicIdPartition,
+        deadline: Instant,
+    ) -> impl Future<Output = ()> + Send + use<> {
         let waiting = self.partition(at).and_then(|partition| partition.wait_for_acked());
         async move {
             if let Some(waiting) = waiting {
@@ -32,14 +36,14 @@ impl ReplicaManager {
     /// # Errors
     /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet
     /// (KIP-207).
-    pub async fn listed(
+    pub async fn await_list_offset(
         &self,
         at: TopicIdPartition,
         timestamp: i64,
         reader: impl Into<OffsetReader>,
         current_leader_epoch: Option<LeaderEpoch>,
     ) -> Result<ListedOffset, FetchError> {
-        self.listed_until(self.bucket_deadline(None), at, timestamp, reader.into(), current_leader_epoch).await
+        self.list_offset_until(self.bucket_deadline(None), at, timestamp, reader.into(), current_leader_epoch).await
     }
 
     /// The deadline for the object storage lookups of a request that begins now. The client's `timeout` takes
@@ -50,11 +54,11 @@ impl ReplicaManager {
         Instant::now() + timeout.or_else(configured).unwrap_or_default().min(MAX_BUCKET_TIMEOUT)
     }
 
-    /// Like [`listed`](ReplicaManager::listed), with a deadline for object storage.
+    /// Like [`await_list_offset`](ReplicaManager::await_list_offset), with a deadline for object storage.
     ///
     /// # Errors
     /// The same as for `listed`.
-    pub async fn listed_until(
+    pub async fn list_offset_until(
         &self,
         deadline: Instant,
         at: TopicIdPartition,
@@ -86,7 +90,7 @@ impl ReplicaManager {
 
     /// Handles ListOffsets for one timestamp, including Kafka's special ones: -1 latest, -2 earliest, -3 the largest
     /// timestamp. Searches only the local log. May block on the disk; async code uses
-    /// [`listed`](ReplicaManager::listed).
+    /// [`await_list_offset`](ReplicaManager::await_list_offset).
     ///
     /// # Errors
     /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet

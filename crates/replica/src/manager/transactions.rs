@@ -51,7 +51,7 @@ impl ReplicaManager {
     ) -> impl Future<Output = Result<(), AppendError>> + Send + use<> {
         let appended =
             self.replica(at).map_err(AppendError::from).and_then(|replica| replica.append_marker(&marker, None));
-        let committed = appended.map(|marker| self.committed(at, marker.leader_epoch, marker.last_offset, deadline));
+        let committed = appended.map(|marker| self.await_commit(at, marker.leader_epoch, marker.last_offset, deadline));
         async move { committed?.await }
     }
 }

@@ -73,7 +73,7 @@ impl DirectoryMove {
     pub fn step(&mut self, moves: &Moves, core: &Core, directories: &Arc<[Arc<Directory>]>) -> MoveProgress {
         let wait = match std::mem::replace(&mut self.stage, MoveStage::Comparing) {
             MoveStage::Comparing => self.compare(),
-            MoveStage::Copying => self.copy_some(core).and_then(|wait| self.or_take_over(moves, core, wait)),
+            MoveStage::Copying => self.copy_some(core).and_then(|wait| self.maybe_begin_takeover(moves, core, wait)),
             MoveStage::TakingOver => self.take_over(moves, core, directories),
             MoveStage::TakenOver { old, from } => {
                 if self.finish(core, &old, &from) {
@@ -130,7 +130,7 @@ impl DirectoryMove {
                 let bytes = chunks.iter().map(|chunk| chunk.len()).sum();
                 self.copy.check_space(bytes)?;
                 self.copy.append_copied(chunks, log_start_offset, high_watermark)?;
-                core.throttle.moved(bytes, core.now());
+                core.throttle.record_bytes(bytes, core.now());
                 self.unflushed_bytes += bytes;
                 if self.unflushed_bytes >= FLUSH_BYTES {
                     self.flush()?;
@@ -161,7 +161,12 @@ impl DirectoryMove {
 
     /// Once the copy is complete, tells the controller the replica's new directory. Until the
     /// metadata shows it, the copy keeps following the replica.
-    fn or_take_over(&mut self, moves: &Moves, core: &Core, wait: Option<Duration>) -> Result<Duration, CopyError> {
+    fn maybe_begin_takeover(
+        &mut self,
+        moves: &Moves,
+        core: &Core,
+        wait: Option<Duration>,
+    ) -> Result<Duration, CopyError> {
         if let Some(wait) = wait {
             return Ok(wait);
         }
@@ -179,7 +184,7 @@ impl DirectoryMove {
             self.stage = MoveStage::TakingOver;
             return Ok(Duration::ZERO);
         }
-        core.link.replica_is_in(at, target, recorded.unwrap_or(DirectoryId::ZERO));
+        core.link.report_replica_directory(at, target, recorded.unwrap_or(DirectoryId::ZERO));
         Ok(UNRECORDED)
     }
 

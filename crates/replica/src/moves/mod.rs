@@ -156,7 +156,7 @@ impl Moves {
         // The controller may have been told that the copy takes over.
         let image = core.image();
         if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, core.me())) {
-            core.link.replica_is_in(replica.at, replica.directory().id, recorded);
+            core.link.report_replica_directory(replica.at, replica.directory().id, recorded);
         }
         is_left
     }
@@ -169,7 +169,7 @@ impl Moves {
             // If the replica's directory works again after a restart, the move continues.
             CopyError::SourceGone => {
                 if self.retract(copy.at) && replica.directory().is_offline() {
-                    core.link.replica_is_in(replica.at, replica.directory().id, DirectoryId::ZERO);
+                    core.link.report_replica_directory(replica.at, replica.directory().id, DirectoryId::ZERO);
                 }
             }
             _ => {

@@ -116,7 +116,7 @@ impl Partition {
             self.step_leader(&mut state, LeaderEvent::Appended { log_end_offset });
             if let Role::Leader(leader) = &state.role {
                 for (key, send_stream) in &leader.subscribers {
-                    send_stream.has_data(key.subscription, info.appended_bytes);
+                    send_stream.on_append(key.subscription, info.appended_bytes);
                 }
             }
             // A producer that waits for a commit waits for the flush.

@@ -61,11 +61,16 @@ impl CompactionRun {
     /// [`CompactionError`]: the compaction is over, and the reason is logged if it matters.
     pub fn step(&mut self, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
         let stage = std::mem::replace(&mut self.stage, CompactionStage::Over);
-        self.stage = self.after(stage, throttler).inspect_err(|error| self.partition.compaction_failed(error))?;
+        self.stage =
+            self.run_next_stage(stage, throttler).inspect_err(|error| self.partition.on_compaction_error(error))?;
         Ok(!matches!(self.stage, CompactionStage::Over))
     }
 
-    fn after(&self, stage: CompactionStage, throttler: &dyn Throttler) -> Result<CompactionStage, CompactionError> {
+    fn run_next_stage(
+        &self,
+        stage: CompactionStage,
+        throttler: &dyn Throttler,
+    ) -> Result<CompactionStage, CompactionError> {
         let partition = &self.partition;
         let throttler = &WhileCompacted { partition, throttler };
         Ok(match stage {
@@ -80,7 +85,7 @@ impl CompactionRun {
             CompactionStage::Swapped(mut compaction) => match compaction.pass.next_group(throttler)? {
                 Some(group) => CompactionStage::Written(compaction, group),
                 None => {
-                    partition.compaction_finished(&compaction.pass);
+                    partition.on_compaction_finished(&compaction.pass);
                     CompactionStage::Over
                 }
             },
@@ -178,8 +183,8 @@ impl Partition {
         Err(CompactionError::Superseded)
     }
 
-    fn compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
-        self.state.lock().log.compaction_finished(compaction);
+    fn on_compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
+        self.state.lock().log.on_compaction_finished(compaction);
         self.queue_flush();
         let plan = compaction.plan();
         let stats = compaction.stats();
@@ -196,7 +201,7 @@ impl Partition {
 
     /// Logs why a compaction ended early, if it matters, and takes the directory offline if its disk failed. Otherwise
     /// the log is still usable.
-    fn compaction_failed(&self, error: &CompactionError) {
+    fn on_compaction_error(&self, error: &CompactionError) {
         match error {
             CompactionError::Corrupt { path, offset, .. } => {
                 self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());

@@ -150,7 +150,7 @@ impl Partition {
         end: Offset,
         read: Result<ReadData, ReadError>,
     ) -> Option<BatchIdentity> {
-        let read = read.map_err(|error| self.read_failed(&error)).ok();
+        let read = read.map_err(|error| self.on_read_error(&error)).ok();
         let header = read.and_then(|read| BatchHeader::parse(read.chunks.first()?).ok());
         let identity = header.filter(|header| header.base_offset < end).as_ref().and_then(identity);
         let key = state.batch_key(end);

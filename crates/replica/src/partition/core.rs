@@ -141,7 +141,7 @@ impl Core {
     /// Records the controller's response to a heartbeat that was sent at `sent`. Returns whether the response counts as
     /// contact. It does not if the controller has fenced this broker and the metadata here does not show that yet:
     /// other brokers may already lead this broker's partitions.
-    pub fn controller_heard(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
+    pub fn on_controller_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());
             registration.is_some_and(|registration| registration.state != BrokerState::Fenced)

@@ -49,7 +49,7 @@ impl Partition {
             self.directory().log_failed(&self.core, &error);
             return Err(DeleteRecordsError::Storage);
         }
-        self.log_start_moved(&mut state);
+        self.on_log_start_moved(&mut state);
         state.readers.wake();
         // Segment files may have been created or removed.
         drop(state);
@@ -97,7 +97,7 @@ impl Partition {
         for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
             self.directory().log_failed(&self.core, error);
         }
-        self.log_start_moved(&mut state);
+        self.on_log_start_moved(&mut state);
         if state.log.log_start_offset() != start {
             state.readers.wake();
         }
@@ -160,7 +160,7 @@ impl Partition {
 
     /// Tells the replica's state machine, and a leader's followers, where the log starts. If a
     /// crash would restore an earlier start, the checkpoint file is written soon.
-    pub(super) fn log_start_moved(self: &Arc<Self>, state: &mut ReplicaState) {
+    pub(super) fn on_log_start_moved(self: &Arc<Self>, state: &mut ReplicaState) {
         let (log_start_offset, durable_log_start_offset) = (state.log.log_start_offset(), state.durable_log_start);
         self.queue_log_start(state);
         match &mut state.role {
@@ -168,7 +168,7 @@ impl Partition {
             Role::Leader(leader) => {
                 if std::mem::replace(&mut leader.sent_log_start, log_start_offset) != log_start_offset {
                     for (key, send_stream) in &leader.subscribers {
-                        send_stream.watermark_moved(key.subscription);
+                        send_stream.on_watermark_moved(key.subscription);
                     }
                 }
                 self.step_leader(state, LeaderEvent::LogStartMoved { log_start_offset, durable_log_start_offset });
@@ -206,7 +206,7 @@ impl Partition {
     }
 
     /// Records that the result of [`start_to_checkpoint`](Self::start_to_checkpoint) is on disk.
-    pub fn start_checkpointed(self: &Arc<Self>, directory: &Arc<Directory>, (start, generation): (Offset, u64)) {
+    pub fn on_start_checkpointed(self: &Arc<Self>, directory: &Arc<Directory>, (start, generation): (Offset, u64)) {
         let mut state = self.state.lock_for_visit();
         let is_same_log = state.log.generation() == generation && Arc::ptr_eq(self.directory(), directory);
         if is_same_log && state.availability == Availability::Online {
@@ -223,7 +223,7 @@ impl Partition {
         let start = state.checkpointed_start;
         if state.durable_log_start != start && state.log.accepts_checkpointed_start(start) {
             state.durable_log_start = start;
-            self.log_start_moved(state);
+            self.on_log_start_moved(state);
         }
     }
 
@@ -241,7 +241,7 @@ impl Partition {
 
     /// The log was truncated or restarted, so the log start in the checkpoint file may no longer
     /// apply.
-    pub(super) fn log_start_uncertain(self: &Arc<Self>, state: &mut ReplicaState) -> FollowerEvent {
+    pub(super) fn recheck_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) -> FollowerEvent {
         if !state.log.accepts_checkpointed_start(state.durable_log_start) {
             state.durable_log_start = 0;
         }

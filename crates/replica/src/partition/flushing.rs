@@ -65,7 +65,7 @@ impl Partition {
         }
         let start = checkpoint.log_start_offset;
         let heeded = state.log.accepts_checkpointed_start(start);
-        if let Err(error) = state.log.recovery_point_checkpointed(checkpoint.recovery_point) {
+        if let Err(error) = state.log.on_recovery_point_checkpointed(checkpoint.recovery_point) {
             self.core.activity.note();
             return self.directory().log_failed(&self.core, &error);
         }

@@ -63,7 +63,7 @@ impl Partition {
         let machine = Follower::new(leader, epoch, durability, state.position(), epochs, state.high_watermark);
         tracing::debug!(partition = %self.name(), %leader, %epoch, "follows");
         state.role = Role::Follower(FollowerRole { machine, stream: Arc::clone(stream), is_behind_compaction: false });
-        self.log_start_moved(&mut state);
+        self.on_log_start_moved(&mut state);
         if stream.add(self) {
             self.step_follower(&mut state, FollowerEvent::Connected, None);
         }
@@ -73,7 +73,7 @@ impl Partition {
 
     /// Steps the follower after its stream was opened or broke, or with a tick. Returns whether the
     /// follower needs further ticks.
-    pub fn stream_event(self: &Arc<Self>, stream: &Arc<FetchStream>, event: FollowerEvent) -> bool {
+    pub fn on_stream_event(self: &Arc<Self>, stream: &Arc<FetchStream>, event: FollowerEvent) -> bool {
         let mut state = self.state.lock();
         if state.follows_over(stream) {
             self.step_follower(&mut state, event, None);
@@ -82,7 +82,7 @@ impl Partition {
     }
 
     /// Handles records from the leader. Returns whether the follower needs a tick.
-    pub fn data(self: &Arc<Self>, stream: &Arc<FetchStream>, data: pb::Data) -> bool {
+    pub fn on_data(self: &Arc<Self>, stream: &Arc<FetchStream>, data: pb::Data) -> bool {
         let mut state = self.state.lock();
         if !state.follows_over(stream) {
             return false;
@@ -106,7 +106,7 @@ impl Partition {
 
     /// Handles the leader's response to a subscription, or its new watermarks. Returns whether the follower
     /// needs a tick.
-    pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
+    pub fn on_subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
         use pb::subscription_state::State as Reply;
         let mut state = self.state.lock();
         if !state.follows_over(stream) {
@@ -205,7 +205,7 @@ impl Partition {
                         }
                         let producers = payload.take().unwrap_or_default();
                         let done = state.log.reset_to(at).and_then(|()| state.log.adopt_producers(&producers));
-                        events.extend(self.truncated(state, done));
+                        events.extend(self.on_truncated(state, done));
                     }
                     FollowerEffect::Ack { subscription, written_offset, flushed_offset, log_start_offset } => {
                         // Records that wait for a flush in memory are lost with this process.
@@ -216,7 +216,7 @@ impl Partition {
                     FollowerEffect::CheckDisk => events.push(self.check_disk()),
                     FollowerEffect::HighWatermarkAdvanced { to } => {
                         state.high_watermark = to;
-                        state.log.transactions_replicated(to);
+                        state.log.on_high_watermark_updated(to);
                         state.readers.wake();
                     }
                     FollowerEffect::AdvanceLogStart { to } => events.extend(self.delete_with_leader(state, to)),
@@ -251,7 +251,7 @@ impl Partition {
         }
         self.report_truncation(state, leader, to);
         let done = self.truncate_to_leader(state, to);
-        self.truncated(state, done)
+        self.on_truncated(state, done)
     }
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
@@ -304,7 +304,7 @@ impl Partition {
                 // the whole batch.
                 let begun_anew = state.log.generation() != generation;
                 // Events are taken from the end of the list.
-                begun_anew.then(|| self.log_start_uncertain(state)).into_iter().chain([appended]).collect()
+                begun_anew.then(|| self.recheck_durable_log_start(state)).into_iter().chain([appended]).collect()
             }
             Err(raftsman_log::AppendError::Storage(error)) if error.is_transient() => {
                 let put_off = match error.is_out_of_space() {
@@ -320,7 +320,7 @@ impl Partition {
                 let begun_anew = state.log.generation() != generation;
                 // The log was restarted as above, but the batch was not written. Until it is, the
                 // log is empty and ends where the batch begins.
-                let moved = begun_anew.then(|| self.log_start_uncertain(state));
+                let moved = begun_anew.then(|| self.recheck_durable_log_start(state));
                 state.high_watermark = state.high_watermark.min(state.log.log_end_offset());
                 [put_off].into_iter().chain(moved).collect()
             }
@@ -335,7 +335,7 @@ impl Partition {
         }
     }
 
-    fn truncated(self: &Arc<Self>, state: &mut ReplicaState, done: Result<(), raftsman_log::LogError>) -> Events {
+    fn on_truncated(self: &Arc<Self>, state: &mut ReplicaState, done: Result<(), raftsman_log::LogError>) -> Events {
         match done {
             // Nothing was changed. The follower subscribes again later and is told again where the
             // logs diverge.
@@ -362,7 +362,10 @@ impl Partition {
         let last_epoch = state.latest_epoch();
         let last_record_epoch = state.last_record_epoch();
         // Events are taken from the end of the list.
-        smallvec![self.log_start_uncertain(state), FollowerEvent::Truncated { log, last_epoch, last_record_epoch }]
+        smallvec![
+            self.recheck_durable_log_start(state),
+            FollowerEvent::Truncated { log, last_epoch, last_record_epoch }
+        ]
     }
 }
 

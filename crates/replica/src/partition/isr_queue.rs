@@ -53,7 +53,7 @@ impl IsrBatch {
     }
 
     /// Reports the controller's response to the leaders.
-    pub fn responded(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
+    pub fn on_response(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         match response {
             Ok(results) => deliver(self.0, &results),
             Err(failure) => {
@@ -79,7 +79,7 @@ pub(crate) async fn drive(core: Arc<Core>) {
             continue;
         };
         let response = core.link.alter_partition(batch.changes()).await;
-        batch.responded(response);
+        batch.on_response(response);
     }
 }
 

@@ -72,8 +72,8 @@ impl Partition {
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
         state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0 });
-        self.carry_out(state, effects);
-        self.log_start_moved(state);
+        self.apply_leader_effects(state, effects);
+        self.on_log_start_moved(state);
         self.follow_remote_start(state);
     }
 
@@ -134,7 +134,7 @@ impl Partition {
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 
-    pub fn unsubscribed(self: &Arc<Self>, key: SubscriptionKey) {
+    pub fn on_unsubscribe(self: &Arc<Self>, key: SubscriptionKey) {
         let mut state = self.state.lock();
         if let Role::Leader(leader) = &mut state.role {
             leader.subscribers.retain(|(other, _)| *other != key);
@@ -143,7 +143,7 @@ impl Partition {
     }
 
     /// Handles a follower that ended its subscription because its disk is full.
-    pub fn follower_disk_full(self: &Arc<Self>, key: SubscriptionKey) {
+    pub fn on_follower_disk_full(self: &Arc<Self>, key: SubscriptionKey) {
         let mut state = self.state.lock();
         if matches!(state.role, Role::Leader(_)) {
             self.step_leader(&mut state, LeaderEvent::FollowerDiskFull { key });
@@ -189,10 +189,10 @@ impl Partition {
         let Role::Leader(leader) = &mut state.role else { return };
         let mut effects = EFFECTS.take();
         leader.machine.step(self.core.now(), event, &mut effects);
-        self.carry_out(state, effects);
+        self.apply_leader_effects(state, effects);
     }
 
-    fn carry_out(self: &Arc<Self>, state: &mut ReplicaState, mut effects: Vec<LeaderEffect>) {
+    fn apply_leader_effects(self: &Arc<Self>, state: &mut ReplicaState, mut effects: Vec<LeaderEffect>) {
         let Role::Leader(leader) = &mut state.role else { return };
         let mut gone = None;
         for effect in effects.drain(..) {
@@ -229,14 +229,14 @@ impl Partition {
                 LeaderEffect::HighWatermarkAdvanced { to } => {
                     assert!(to >= state.high_watermark, "high watermark fell from {} to {to}", state.high_watermark);
                     state.high_watermark = to;
-                    state.log.transactions_replicated(to);
-                    self.commits.lock().committed(to);
+                    state.log.on_high_watermark_updated(to);
+                    self.commits.lock().complete_committed(to);
                     state.readers.wake();
                     for (key, send_stream) in &leader.subscribers {
-                        send_stream.watermark_moved(key.subscription);
+                        send_stream.on_watermark_moved(key.subscription);
                     }
                 }
-                LeaderEffect::LowWatermarkMoved { to } => state.deletions.committed(to),
+                LeaderEffect::LowWatermarkMoved { to } => state.deletions.complete_committed(to),
                 LeaderEffect::TooFewInSync => {
                     self.commits.lock().fail(&AppendError::NotEnoughReplicasAfterAppend);
                     leader.subscribers.iter().for_each(|(_, send_stream)| send_stream.check_waiting());

@@ -67,7 +67,7 @@ impl Partition {
             false => Ok((self.state.lock(), None)),
         };
         let (state, found) = found?;
-        let leader = self.responding(&state, query)?;
+        let leader = self.check_offset_query(&state, query)?;
         // A new leader may not know yet how far its predecessor had committed (KIP-207).
         let knows_end = leader.is_none_or(|leader| leader.machine.high_watermark_is_current());
         let readable = match reader {
@@ -107,7 +107,7 @@ impl Partition {
     }
 
     /// Checks that this replica may serve the query. Returns the leader role if the query requires a leader.
-    fn responding<'a>(
+    fn check_offset_query<'a>(
         &self,
         state: &'a ReplicaState,
         query: OffsetQuery,
@@ -130,12 +130,12 @@ impl Partition {
         let mut largest = LargestTimestamp::default();
         loop {
             let next = self.state.lock().log.next_scan(&mut largest);
-            let Some(scan) = next.map_err(|error| self.read_failed(&error))? else { break };
+            let Some(scan) = next.map_err(|error| self.on_read_error(&error))? else { break };
             let scanned = search(|| scan.largest())?;
             if !self.state.lock().log.is_still_valid(scan.lookup()) {
                 return Err(FetchError::OffsetNotAvailable);
             }
-            largest.add(scanned.map_err(|error| self.read_failed(&error))?);
+            largest.add(scanned.map_err(|error| self.on_read_error(&error))?);
         }
         largest.found().map_or_else(|| Ok((self.state.lock(), None)), |timestamp| self.look_up(timestamp, query))
     }
@@ -164,18 +164,18 @@ impl Partition {
                 Ok(found) => return Ok((state, found)),
                 Err(error) => {
                     drop(state);
-                    return Err(self.read_failed(&error));
+                    return Err(self.on_read_error(&error));
                 }
             }
         }
         let state = self.state.lock();
-        self.responding(&state, query)?;
+        self.check_offset_query(&state, query)?;
         let Some(timestamp) = lookup_timestamp(&state, timestamp) else { return Ok((state, None)) };
         match search(|| state.log.offset_for_timestamp(timestamp))? {
             Ok(found) => Ok((state, found)),
             Err(error) => {
                 drop(state);
-                Err(self.read_failed(&error))
+                Err(self.on_read_error(&error))
             }
         }
     }
@@ -185,7 +185,7 @@ impl Partition {
     fn begin_lookup(&self, timestamp: i64, query: OffsetQuery) -> Result<LookupStart, FetchError> {
         for _ in 0..=MAX_COLD_READS {
             let state = self.state.lock();
-            self.responding(&state, query)?;
+            self.check_offset_query(&state, query)?;
             let Some(timestamp) = lookup_timestamp(&state, timestamp) else { return Ok(LookupStart::Nothing) };
             let begun = state.log.timestamp_lookup_without_waiting(timestamp);
             drop(state);
@@ -194,7 +194,7 @@ impl Partition {
                 Ok(Ok(None)) => return Ok(LookupStart::Nothing),
                 Ok(Err(cold)) if cold.load() => {}
                 Ok(Err(_)) => return Ok(LookupStart::TooCold),
-                Err(error) => return Err(self.read_failed(&error)),
+                Err(error) => return Err(self.on_read_error(&error)),
             }
         }
         Ok(LookupStart::TooCold)
@@ -210,7 +210,7 @@ impl Partition {
         let state = self.state.lock();
         self.serving_leader(&state, None)?;
         let high_watermark = state.high_watermark;
-        let segments = state.log.segment_times().map_err(|error: ReadError| self.read_failed(&error))?;
+        let segments = state.log.segment_times().map_err(|error: ReadError| self.on_read_error(&error))?;
         let mut known: Vec<Offset> = segments.iter().map(|segment| segment.start).collect();
         // The remote part counts as the beginning of the oldest segment.
         known[0] = known[0].min(state.start());
@@ -224,7 +224,7 @@ impl Partition {
             timestamp => {
                 while let Some(last) = known.len().checked_sub(1) {
                     let written = match segments.get(last) {
-                        Some(segment) => segment.modified_ms().map_err(|error| self.read_failed(&error))?,
+                        Some(segment) => segment.modified_ms().map_err(|error| self.on_read_error(&error))?,
                         None => Some(self.core.wall_time().0),
                     };
                     if written.is_some_and(|written| written <= timestamp) {

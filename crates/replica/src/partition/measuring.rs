@@ -52,7 +52,7 @@ impl Partition {
         match found {
             Ok(Ok(time_ms)) => Ok(time_ms),
             Ok(Err(cold)) => Err(cold),
-            Err(error) => Ok(self.no_time(offset, &error)),
+            Err(error) => Ok(self.log_time_error(offset, &error)),
         }
     }
 
@@ -69,12 +69,12 @@ impl Partition {
             }
         }
         let found = self.state.lock().log.time_of(offset);
-        found.unwrap_or_else(|error| self.no_time(offset, &error))
+        found.unwrap_or_else(|error| self.log_time_error(offset, &error))
     }
 
     /// Only logs the error. A consumer that reads the record gets it too, and that read handles the
     /// failure.
-    fn no_time(&self, offset: Offset, error: &ReadError) -> Option<i64> {
+    fn log_time_error(&self, offset: Offset, error: &ReadError) -> Option<i64> {
         tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
         None
     }

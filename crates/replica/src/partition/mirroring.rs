@@ -175,7 +175,7 @@ impl Partition {
         let moved = change(log).and_then(|()| log.assign_epoch_start(epoch, log.log_end_offset()));
         state.cuts += 1;
         state.high_watermark = state.log.log_end_offset();
-        self.log_start_uncertain(state);
+        self.recheck_durable_log_start(state);
         let request = IsrProposal::for_epoch_above(epoch, epoch);
         state.epoch_request = Some(Box::new(request.clone()));
         self.core.isr_queue.push(Arc::clone(self), request);

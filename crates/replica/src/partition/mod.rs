@@ -220,7 +220,7 @@ impl Partition {
             let mut state = self.state.lock();
             state.log.set_config(settings.log.clone());
             *self.settings.write() = Arc::clone(settings);
-            state.remote.changed();
+            state.remote.mark_changed();
             drop(state);
             self.queue_copier();
             self.report_invalid_setting();

@@ -148,7 +148,7 @@ impl Partition {
             Ok(Err(cold)) => Ok(CopyRead::Cold(cold)),
             Err(ReadError::OutOfRange { .. }) => Ok(CopyRead::Changed),
             Err(error) => {
-                self.read_failed(&error);
+                self.on_read_error(&error);
                 Err(CopyError::Source(error.to_string()))
             }
         }
@@ -289,7 +289,7 @@ impl Partition {
                 state.log.adopt_producers(&comparison.producers)?;
             }
         }
-        self.log_start_uncertain(&mut state);
+        self.recheck_durable_log_start(&mut state);
         Ok(false)
     }
 
@@ -299,7 +299,7 @@ impl Partition {
         state.check_copy()?;
         state.log.reset_to(at)?;
         state.log.adopt_producers(producers)?;
-        self.log_start_uncertain(&mut state);
+        self.recheck_durable_log_start(&mut state);
         Ok(())
     }
 
@@ -323,11 +323,11 @@ impl Partition {
             state.log.append_as_follower(chunk, now)?;
         }
         drop(write);
-        state.log.transactions_replicated(high_watermark);
+        state.log.on_high_watermark_updated(high_watermark);
         let start = log_start_offset.min(state.log.log_end_offset());
         if start > state.log.log_start_offset() {
             state.log.advance_log_start_offset(start, now)?;
-            self.log_start_moved(&mut state);
+            self.on_log_start_moved(&mut state);
         }
         Ok(())
     }

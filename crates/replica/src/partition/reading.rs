@@ -70,7 +70,7 @@ impl Partition {
             Ok(fetched.with(data, aborted))
         });
         drop(state);
-        outcome.map_err(|error| self.read_failed(&error))
+        outcome.map_err(|error| self.on_read_error(&error))
     }
 
     /// Like [`fetch`](Partition::fetch), but never waits for the disk: it returns what is missing
@@ -86,7 +86,7 @@ impl Partition {
         drop(state);
         match outcome {
             Ok(outcome) => Ok(outcome.map(|(data, aborted)| fetched.with(data, aborted))),
-            Err(error) => Err(self.read_failed(&error)),
+            Err(error) => Err(self.on_read_error(&error)),
         }
     }
 
@@ -120,7 +120,9 @@ impl Partition {
     /// Checks a fetch and fills in everything but the records.
     fn check_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         let leader = match self.serving_leader(state, read.current_leader_epoch) {
-            Err(FetchError::NotLeaderOrFollower) if read.allows_follower => return self.check_nearby(state, read),
+            Err(FetchError::NotLeaderOrFollower) if read.allows_follower => {
+                return self.check_follower_fetch(state, read);
+            }
             leader => leader?,
         };
         let (start, end) = (state.start(), state.log.log_end_offset());
@@ -164,7 +166,7 @@ impl Partition {
 
     /// Like [`check_fetch`](Self::check_fetch), on a follower that is nearer to the consumer than
     /// the leader (KIP-392). After any error the consumer goes back to the leader.
-    fn check_nearby(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
+    fn check_follower_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         if !matches!(state.role, Role::Follower(_)) || !self.core.contact.is_live(self.core.now()) {
             return Err(FetchError::NotLeaderOrFollower);
         }
@@ -192,9 +194,9 @@ impl Partition {
     /// Converts a failed read to the client's error. A failed read takes the directory offline, as a failed
     /// write does, because the replica cannot be trusted. A corrupt batch says nothing about other batches,
     /// so only its segment is repaired. Too many open files say nothing about the disk.
-    pub(super) fn read_failed(&self, error: &ReadError) -> FetchError {
+    pub(super) fn on_read_error(&self, error: &ReadError) -> FetchError {
         if let Some(base_offset) = error.corrupt_segment() {
-            return self.corrupt_read(base_offset, error);
+            return self.on_corrupt_read(base_offset, error);
         }
         match error {
             ReadError::OutOfRange { start, end, .. } => FetchError::OffsetOutOfRange { start: *start, end: *end },

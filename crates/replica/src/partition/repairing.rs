@@ -19,7 +19,7 @@ impl Partition {
     }
 
     /// Reports a segment whose read has failed, and returns the reader's error.
-    pub(super) fn corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
+    pub(super) fn on_corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
         self.report_corruption(base_offset, &error.to_string());
         match self.core.findings.is_unrecoverable((self.at, base_offset)) {
             true => FetchError::Corrupt,
@@ -77,7 +77,7 @@ impl Partition {
     /// Batches for another replica's repair. Corruption that this finds is reported.
     pub fn read_range(&self, wanted: Range<Offset>, max_bytes: usize) -> Result<Option<CopiedRange>, FetchError> {
         let read = self.with_open_log(|log| log.read_range(wanted, max_bytes)).ok_or(FetchError::Storage)?;
-        read.map_err(|error| self.read_failed(&error))
+        read.map_err(|error| self.on_read_error(&error))
     }
 
     /// Whether the log has committed the record with this offset and leader epoch, or deleted it.

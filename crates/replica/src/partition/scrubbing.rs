@@ -83,7 +83,7 @@ impl Partition {
         let scrub = state.log.begin_scrub(offset);
         let version = state.file_version();
         drop(state);
-        let scrub = scrub.map_err(|error| self.scrub_failed(&error, None))?;
+        let scrub = scrub.map_err(|error| self.on_scrub_error(&error, None))?;
         let mut read_bytes = 0;
         let verdict = scrub.run(&mut |header| {
             read_bytes += header.size_in_bytes() as u64;
@@ -107,7 +107,7 @@ impl Partition {
                 self.report_corruption(scrubbed.offsets.start, &cause);
                 return Err(ScrubError::Corrupt { cause, next });
             }
-            Err(error) => return Err(self.scrub_failed(&error, next)),
+            Err(error) => return Err(self.on_scrub_error(&error, next)),
         }
         Ok(scrubbed)
     }
@@ -152,9 +152,9 @@ impl Partition {
         let rebuilt = rebuild(&mut state);
         drop(state);
         let files = rebuilt.map_err(|error| match &error {
-            ReadError::Storage(error) => self.scrub_failed(error, next),
+            ReadError::Storage(error) => self.on_scrub_error(error, next),
             _ => {
-                self.read_failed(&error);
+                self.on_read_error(&error);
                 ScrubError::Corrupt { cause: error.to_string(), next }
             }
         })?;
@@ -167,7 +167,7 @@ impl Partition {
 
     /// Records an I/O error of the scrub. The directory stays online, because a bad sector that no client
     /// reads would otherwise fail the broker after every restart.
-    fn scrub_failed(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
+    fn on_scrub_error(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {
             return ScrubError::Retry(error.to_string());
         }

@@ -46,7 +46,7 @@ impl StreamedReplica for Partition {
         }
     }
 
-    fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>) {
+    fn on_stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>) {
         let mut state = self.state.lock();
         self.lose_stream(&mut state, key, probed);
     }
@@ -99,7 +99,7 @@ impl StreamedReplica for Partition {
                 let log_start_offset = state.log.log_start_offset();
                 let producers = producers_for(&state.log, code, log_start_offset);
                 drop(state);
-                self.read_failed(&error);
+                self.on_read_error(&error);
                 if let Some(send_stream) = send_stream {
                     // The follower subscribes again. If it asked for an offset below the log start,
                     // it learns the log start then.

@@ -74,7 +74,7 @@ impl Partition {
     /// Fails waiting requests if this leader has lost both the controllers and its followers.
     /// Another broker may lead by then. Producers would wait for their commit until the deadline,
     /// and consumers would not look for the new leader.
-    pub fn fail_waiters_if_cut_off(&self) {
+    pub fn fail_waiters_if_isolated(&self) {
         let mut state = self.state.lock();
         if matches!(&state.role, Role::Leader(leader) if !self.may_wait(leader)) {
             self.commits.lock().fail(&AppendError::NotLeaderOrFollower);

@@ -7,9 +7,9 @@ use raftsman_types::TopicId;
 use crate::ReplicaManager;
 
 /// The most key prefixes emptied in one call, so that the controller soon learns of the first ones.
-const MAX_CONCURRENT_PREFIXES: usize = 100;
+const MAX_PREFIXES_PER_CALL: usize = 100;
 /// The most objects in one delete request, so that the request completes within its timeout.
-const OBJECTS_AT_ONCE: usize = 1000;
+const MAX_OBJECTS_PER_DELETE: usize = 1000;
 
 impl ReplicaManager {
     /// Empties abandoned key prefixes whose delay is over and that no backup needs, if this is the live
@@ -36,7 +36,7 @@ impl ReplicaManager {
         let since = remote.abandoned_since(&image);
         for topic_id in due {
             let outcome = match remote.listed_backups(core).await {
-                Ok(_) if emptied.len() == MAX_CONCURRENT_PREFIXES => break,
+                Ok(_) if emptied.len() == MAX_PREFIXES_PER_CALL => break,
                 Ok(backups) if backups.may_need(since[&topic_id]) => continue,
                 Ok(_) => empty(&*remote.config.bucket, &ObjectPrefix::path_of_topic(cluster_id, topic_id)).await,
                 Err(error) => Err(error),
@@ -56,7 +56,7 @@ impl ReplicaManager {
 
 async fn empty(bucket: &dyn Bucket, directory: &str) -> Result<usize, BucketError> {
     let keys = bucket.list(directory).await?;
-    for some in keys.chunks(OBJECTS_AT_ONCE) {
+    for some in keys.chunks(MAX_OBJECTS_PER_DELETE) {
         bucket.delete(some.to_vec()).await?;
     }
     Ok(keys.len())

@@ -33,7 +33,8 @@ impl ReplicaManager {
         }
         let left = self.inner.moves.copy_of(at).filter(|copy| !copy.directory().is_offline());
         let in_use = left.as_ref().map(|copy| Arc::clone(copy.directory()));
-        let Some(directory) = in_use.or_else(|| self.holding(&name)).or_else(|| self.choose_directory(state, &name))
+        let Some(directory) =
+            in_use.or_else(|| self.directory_of_incomplete(&name)).or_else(|| self.choose_directory(state, &name))
         else {
             tracing::error!(topic = %topic.name, partition = at.partition, "cannot create the replica: no log directory is online");
             return None;
@@ -151,7 +152,7 @@ impl ReplicaManager {
     }
 
     /// The log directory in which a replica was found without a topic id. Such a replica may have records.
-    fn holding(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
+    fn directory_of_incomplete(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
         let holds = |directory: &&Arc<Directory>| {
             let path = directory.files.partition_path(&name.topic, name.partition);
             !directory.is_offline() && directory.files.file_system().exists(&path).unwrap_or(false)

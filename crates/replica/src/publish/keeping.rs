@@ -71,8 +71,7 @@ impl ReplicaManager {
             let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
             let mut whole = Vec::new();
             let mut incomplete = Vec::new();
-            for (replica, closed) in
-                here.chunks(directory.flushed_together_max()).flat_map(|some| close(directory, some))
+            for (replica, closed) in here.chunks(directory.max_logs_per_flush()).flat_map(|some| close(directory, some))
             {
                 let deleted_at = image.deleted_topics.get(&replica.at.topic_id).map(|deleted| deleted.deleted_at);
                 let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
@@ -106,7 +105,7 @@ impl ReplicaManager {
                 continue;
             }
             let _exclusive = self.inner.checkpointing.lock();
-            if let Err(error) = directory.files.revive_partitions(&revived) {
+            if let Err(error) = directory.files.undelete_partitions(&revived) {
                 directory.fail(core, &error);
                 continue;
             }

@@ -96,9 +96,9 @@ impl ReplicaManager {
     }
 
     /// Takes the epoch of this broker's new registration. Roles taken under an earlier epoch end.
-    pub fn registered(&self, broker_epoch: BrokerEpoch) {
+    pub fn on_registered(&self, broker_epoch: BrokerEpoch) {
         self.take_broker_epoch(broker_epoch);
-        self.inner.core.contact.registered();
+        self.inner.core.contact.on_registered();
     }
 
     fn take_broker_epoch(&self, broker_epoch: BrokerEpoch) {
@@ -107,7 +107,7 @@ impl ReplicaManager {
             return;
         }
         publishing.disks_inspected = false;
-        self.inner.absent.registered();
+        self.inner.absent.on_registered();
         for stream in self.inner.streams.lock().values() {
             stream.restart();
         }
@@ -181,7 +181,11 @@ impl ReplicaManager {
         };
         let directory = self.inner.moves.announced(at).unwrap_or(partition.directory().id);
         if self.may_report_directory(at, state) {
-            core.link.replica_is_in(at, directory, recorded_directory(state, me).unwrap_or(DirectoryId::ZERO));
+            core.link.report_replica_directory(
+                at,
+                directory,
+                recorded_directory(state, me).unwrap_or(DirectoryId::ZERO),
+            );
         }
         partition.set_remote_log(image.remote_logs.get(&at));
         match state.leader {

@@ -110,7 +110,8 @@ impl Attempt<'_> {
         if self.repair.is_none() {
             let replica = Arc::clone(&partition);
             let scanned = blocking(move || scan(&replica, base_offset)).await;
-            self.repair = scanned.map_err(|error| self.failed(&partition, &error))?.map(|it| Arc::new(Mutex::new(it)));
+            self.repair =
+                scanned.map_err(|error| self.on_error(&partition, &error))?.map(|it| Arc::new(Mutex::new(it)));
         }
         let Some(repair) = self.repair.clone() else { return Ok(None) };
         let missing = repair.lock().missing();
@@ -247,7 +248,7 @@ impl Attempt<'_> {
             let repair = repair.lock();
             partition.swap_repaired(&repair, repair.write(core.wall_time())?).map(Some)
         });
-        match swapped.await.map_err(|error| self.failed(&target.partition, &error))? {
+        match swapped.await.map_err(|error| self.on_error(&target.partition, &error))? {
             Some(true) => Ok(()),
             Some(false) => Err(waiting("the segment has changed")),
             None => Err(Obstacle::Waiting(format!("it needs {size} bytes of disk space above the reserve"))),
@@ -260,12 +261,14 @@ impl Attempt<'_> {
         work: impl FnOnce(&mut SegmentRepair) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Obstacle> {
         let repair = Arc::clone(&target.repair);
-        blocking(move || work(&mut repair.lock())).await.map_err(|error| self.failed(&target.partition, &error.into()))
+        blocking(move || work(&mut repair.lock()))
+            .await
+            .map_err(|error| self.on_error(&target.partition, &error.into()))
     }
 
     /// Handles an I/O error. The next attempt starts from the beginning. The directory goes offline if its
     /// disk has failed.
-    fn failed(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
+    fn on_error(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
         self.repair = None;
         // Retention, compaction or a truncation may have changed the files meanwhile.
         let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_corruption());

@@ -18,7 +18,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 impl ReplicaManager {
     /// Moves the leadership to an intact in-sync replica. Returns whether it has moved.
     pub(super) async fn hand_over(&self, partition: &Partition, state: &PartitionImage, successor: BrokerId) -> bool {
-        let outcome = self.rely_on(partition, state, successor).await;
+        let outcome = self.report_corrupt_replica(partition, state, successor).await;
         match &outcome {
             Ok(()) => {
                 tracing::info!(partition = %partition.name(), "moved the leadership to broker {successor}, whose replica is intact")
@@ -38,7 +38,7 @@ impl ReplicaManager {
         leader: BrokerId,
     ) -> Result<(), Obstacle> {
         let outcome = match partition.withdraw() {
-            true => self.rely_on(partition, state, leader).await,
+            true => self.report_corrupt_replica(partition, state, leader).await,
             false => Err("it leads the partition".to_owned()),
         };
         let manager = self.clone();
@@ -53,7 +53,12 @@ impl ReplicaManager {
 
     /// Tells the controller that this replica is corrupt and another one is not. Returns when the
     /// metadata has the resulting leader epoch.
-    async fn rely_on(&self, partition: &Partition, state: &PartitionImage, intact: BrokerId) -> Result<(), String> {
+    async fn report_corrupt_replica(
+        &self,
+        partition: &Partition,
+        state: &PartitionImage,
+        intact: BrokerId,
+    ) -> Result<(), String> {
         let core = &self.inner.core;
         let at = partition.at;
         let change = IsrChange {

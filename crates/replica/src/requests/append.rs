@@ -33,7 +33,7 @@ pub enum AppendOrigin {
 pub struct Appended {
     /// The offset of the first record. For a duplicate batch, that of its first copy.
     pub base_offset: Offset,
-    /// The offset of the last record. Pass it to [`committed`](crate::ReplicaManager::committed).
+    /// The offset of the last record. Pass it to [`committed`](crate::ReplicaManager::await_commit).
     pub last_offset: Offset,
     /// The records' new timestamp if the topic uses `LogAppendTime`, in milliseconds since 1970;
     /// otherwise -1.

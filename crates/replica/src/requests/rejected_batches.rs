@@ -55,7 +55,7 @@ impl RejectedBatches {
     }
 
     /// Records the result of a batch: its error, or `None` if it was appended.
-    pub fn responded(&mut self, partition: &impl Hash, batch: &BatchHeader, error: Option<ErrorCode>) {
+    pub fn record_result(&mut self, partition: &impl Hash, batch: &BatchHeader, error: Option<ErrorCode>) {
         if !batch.has_producer_id() || (error.is_none() && self.rejections.is_empty()) {
             return;
         }
@@ -188,7 +188,7 @@ mod tests {
             for (i, (epoch, sequence, before, response)) in steps.iter().enumerate() {
                 let batch = batch(7, *epoch, *sequence);
                 assert_eq!(rejected.rejection_before(&"t-0", &batch), *before, "{what}: step {i}");
-                rejected.responded(&"t-0", &batch, *response);
+                rejected.record_result(&"t-0", &batch, *response);
             }
         }
     }
@@ -196,12 +196,12 @@ mod tests {
     #[test]
     fn rejections_are_kept_per_producer_and_partition_up_to_a_limit() {
         let mut rejected = RejectedBatches::default();
-        rejected.responded(&0, &batch(7, 0, 5), Some(NOT_LEADER));
+        rejected.record_result(&0, &batch(7, 0, 5), Some(NOT_LEADER));
         assert_eq!(rejected.rejection_before(&0, &batch(8, 0, 6)), None);
         assert_eq!(rejected.rejection_before(&1, &batch(7, 0, 6)), None);
         assert_eq!(rejected.rejection_before(&0, &batch(-1, -1, -1)), None, "without idempotence there is no gap");
         for partition in 1..=MAX_PARTITIONS as i32 {
-            rejected.responded(&partition, &batch(7, 0, 5), Some(NOT_LEADER));
+            rejected.record_result(&partition, &batch(7, 0, 5), Some(NOT_LEADER));
         }
         assert_eq!(rejected.rejections.len(), MAX_PARTITIONS);
         assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 6)), None);
@@ -212,7 +212,7 @@ mod tests {
     fn commits_may_fail_in_any_order() {
         let mut rejected = RejectedBatches::default();
         for sequence in [10, 5] {
-            rejected.responded(&0, &batch(7, 0, sequence), Some(NOT_LEADER));
+            rejected.record_result(&0, &batch(7, 0, sequence), Some(NOT_LEADER));
         }
         assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 15)), Some(NOT_LEADER));
         assert_eq!(rejected.rejection_before(&0, &batch(7, 0, 10)), None);

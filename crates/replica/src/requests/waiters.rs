@@ -36,7 +36,7 @@ impl CommitWaiters {
     }
 
     /// Completes the requests that wait for offsets below `high_watermark`.
-    pub fn committed(&mut self, high_watermark: Offset) {
+    pub fn complete_committed(&mut self, high_watermark: Offset) {
         while let Some((offset, _)) = self.waiting.front()
             && *offset < high_watermark
         {
@@ -115,10 +115,10 @@ mod tests {
         let mut at_9 = waiters.wait(9);
         let mut at_4 = waiters.wait(4);
         let mut at_5 = waiters.wait(5);
-        waiters.committed(5);
+        waiters.complete_committed(5);
         assert_eq!(at_4.try_recv().unwrap(), Ok(()));
         assert!(at_5.try_recv().is_err(), "offset 5 is committed when the watermark is past it");
-        waiters.committed(6);
+        waiters.complete_committed(6);
         assert_eq!(at_5.try_recv().unwrap(), Ok(()));
         waiters.fail(&AppendError::NotLeaderOrFollower);
         assert_eq!(at_9.try_recv().unwrap(), Err(AppendError::NotLeaderOrFollower));

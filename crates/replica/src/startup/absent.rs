@@ -182,7 +182,7 @@ impl ReplicaManager {
         let failed = directories.iter().find(|directory| directory.id == recorded).or_else(|| directories.first());
         let Some(failed) = failed.filter(|directory| is_counted_on && directory.is_offline()) else { return };
         if failed.id == recorded || directories.iter().all(|directory| directory.is_offline()) {
-            core.link.replica_is_in(at, failed.id, DirectoryId::ZERO);
+            core.link.report_replica_directory(at, failed.id, DirectoryId::ZERO);
         }
     }
 

@@ -27,7 +27,7 @@ use crate::{Clock, ControllerLink, OpenError, ReplicaConfig, ReplicaManager, Sys
 impl ReplicaManager {
     /// Opens the replicas in these directories and recovers from an unclean shutdown. Blocks until that is
     /// done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish) and
-    /// [`registered`](ReplicaManager::registered) are called. Tasks run on `runtime`.
+    /// [`on_registered`](ReplicaManager::on_registered) are called. Tasks run on `runtime`.
     ///
     /// A directory that is not formatted, or whose files cannot be read, stays offline.
     ///

@@ -99,16 +99,16 @@ impl Opening<'_> {
             if let Some(found) = self.identify(replica) {
                 match self.recover(&found) {
                     Ok(log) => logs.push((found, log)),
-                    Err(error) => opened.extend(self.failed(&found, error)),
+                    Err(error) => opened.extend(self.on_error(&found, error)),
                 }
             }
             self.log_progress(self.progress.opened(self.core.now()));
         }
         let tickets = logs.iter_mut().map(|(_, log)| if log.is_flushed() { None } else { log.begin_flush() }).collect();
-        for ((found, log), ticket) in logs.into_iter().zip(self.synced(tickets)) {
+        for ((found, log), ticket) in logs.into_iter().zip(self.sync_tickets(tickets)) {
             match self.finish(&found, log, ticket) {
                 Ok(log) => opened.push(OpenedReplica::Whole(self.replica(found, log))),
-                Err(error) => opened.extend(self.failed(&found, error)),
+                Err(error) => opened.extend(self.on_error(&found, error)),
             }
         }
         opened
@@ -160,7 +160,7 @@ impl Opening<'_> {
         Ok(log)
     }
 
-    fn synced(&self, tickets: Vec<Option<FlushTicket>>) -> Vec<Option<FlushTicket>> {
+    fn sync_tickets(&self, tickets: Vec<Option<FlushTicket>>) -> Vec<Option<FlushTicket>> {
         let due: Vec<&FlushTicket> = tickets.iter().flatten().collect();
         self.directory.files.begin_syncs(&due, &|| ());
         due.iter().for_each(|ticket| log_sync_error(ticket.sync()));
@@ -191,7 +191,7 @@ impl Opening<'_> {
         Partition::new(core, found.at, found.name.topic, directory, log, high_watermark, Arc::clone(&self.settings))
     }
 
-    fn failed(&self, found: &FoundReplica, error: LogError) -> Option<OpenedReplica> {
+    fn on_error(&self, found: &FoundReplica, error: LogError) -> Option<OpenedReplica> {
         if let LogError::Storage(error) = &error {
             self.directory.fail(self.core, error);
             return None;

@@ -52,7 +52,7 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
         // A leader also ends a stream that this side has closed, and that end can be noticed first.
         let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
-        connection.ended();
+        connection.on_end();
         backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
         match ended {
             StreamEnd::Superseded => {}
@@ -89,7 +89,7 @@ async fn run_connection(
     };
     *was_connected = true;
     tracing::debug!(host = %address.host, port = address.port, "replicates from the leader");
-    connection.connected();
+    connection.on_connected();
     loop {
         tokio::select! {
             received = incoming.message() => match received {

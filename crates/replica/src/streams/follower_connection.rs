@@ -56,10 +56,10 @@ impl FollowerConnection {
     }
 
     /// Subscribes all partitions. Call it when the leader has responded.
-    pub fn connected(&mut self) {
+    pub fn on_connected(&mut self) {
         self.core.connection_opened(self.stream.leader);
         for partition in self.stream.connected() {
-            let waits = partition.stream_event(&self.stream, FollowerEvent::Connected);
+            let waits = partition.on_stream_event(&self.stream, FollowerEvent::Connected);
             self.retry_if_waiting(&partition, waits);
         }
     }
@@ -67,7 +67,7 @@ impl FollowerConnection {
     pub fn receive(&mut self, frame: pb::LeaderFrame) {
         for response in frame.states {
             if let Some(partition) = self.stream.partition(response.subscription) {
-                let waits = partition.subscription_state(&self.stream, response);
+                let waits = partition.on_subscription_state(&self.stream, response);
                 self.retry_if_waiting(&partition, waits);
             }
         }
@@ -77,8 +77,8 @@ impl FollowerConnection {
             let subscription = data.subscription;
             let length = data.records.len();
             bytes += length;
-            if let Some(partition) = self.stream.records_received(subscription, length) {
-                let waits = partition.data(&self.stream, data);
+            if let Some(partition) = self.stream.on_records(subscription, length) {
+                let waits = partition.on_data(&self.stream, data);
                 self.retry_if_waiting(&partition, waits);
             }
         }
@@ -86,7 +86,7 @@ impl FollowerConnection {
             self.stream.return_credit(bytes);
         }
         if frame.probe > 0 {
-            self.stream.probe_received(frame.probe);
+            self.stream.on_probe(frame.probe);
         }
     }
 
@@ -98,7 +98,7 @@ impl FollowerConnection {
     /// Resubscribes the rejected followers whose backoff has expired.
     pub fn retry(&mut self) {
         let stream = &self.stream;
-        self.waiting.retain(|_, partition| partition.stream_event(stream, FollowerEvent::Tick));
+        self.waiting.retain(|_, partition| partition.on_stream_event(stream, FollowerEvent::Tick));
         self.retry_at = (!self.waiting.is_empty()).then(|| self.core.now() + RETRY_TICK);
     }
 
@@ -115,9 +115,9 @@ impl FollowerConnection {
     }
 
     /// Tells all partitions that the connection is over.
-    pub fn ended(self) {
+    pub fn on_end(self) {
         for partition in self.stream.disconnected() {
-            partition.stream_event(&self.stream, FollowerEvent::Disconnected);
+            partition.on_stream_event(&self.stream, FollowerEvent::Disconnected);
         }
     }
 

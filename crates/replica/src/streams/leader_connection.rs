@@ -44,15 +44,15 @@ impl LeaderConnection {
         for subscription in frame.unsubscribe {
             if let Some(partition) = send_stream.partition(subscription) {
                 send_stream.forget(subscription);
-                partition.unsubscribed(send_stream.key(subscription));
+                partition.on_unsubscribe(send_stream.key(subscription));
             }
         }
         for subscription in frame.without_space {
             if let Some(partition) = send_stream.partition(subscription) {
-                partition.follower_disk_full(send_stream.key(subscription));
+                partition.on_follower_disk_full(send_stream.key(subscription));
             }
         }
-        frame.acks.iter().for_each(|ack| send_stream.acked(ack));
+        frame.acks.iter().for_each(|ack| send_stream.on_ack(ack));
         send_stream.allow(frame.allowances);
         if frame.credit_bytes > 0 {
             send_stream.add_credit(frame.credit_bytes);
@@ -72,7 +72,7 @@ impl LeaderConnection {
         self.manager.core().connection_lost(self.send_stream.follower, cause);
     }
 
-    pub fn ended(&self) {
+    pub fn on_end(&self) {
         self.send_stream.close();
     }
 

@@ -65,7 +65,7 @@ impl Replication for ReplicationService {
                     }
                 }
             }
-            connection.ended();
+            connection.on_end();
         }));
         Ok(Response::new(stream))
     }

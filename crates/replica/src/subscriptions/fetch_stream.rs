@@ -164,7 +164,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
 
     /// Returns the partition for received records, if the subscription still exists. Counts the
     /// bytes against this broker's quota if the partition is throttled.
-    pub fn records_received(self: &Arc<Self>, subscription: u32, bytes: usize) -> Option<Arc<O::Replica>> {
+    pub fn on_records(self: &Arc<Self>, subscription: u32, bytes: usize) -> Option<Arc<O::Replica>> {
         let mut state = self.state.lock();
         let partition = state.by_subscription.get(&subscription).cloned()?;
         if let Some(not_allowed) = state.throttled.received(subscription, bytes) {
@@ -259,7 +259,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
     }
 
     /// Queues the response to a probe, with which the leader asks whether this broker still follows.
-    pub fn probe_received(&self, probe: u64) {
+    pub fn on_probe(&self, probe: u64) {
         self.state.lock().probe = Some(probe);
         self.waker.wake();
     }

@@ -43,7 +43,7 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     fn watermarks(&self) -> pb::Watermarks;
     /// Handles a follower's broken stream. The follower may still follow this leader and open
     /// another stream.
-    fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>);
+    fn on_stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>);
 }
 
 /// A request for the next records of a subscription.

@@ -115,7 +115,7 @@ impl<R> SendStreamState<R> {
     }
 
     /// Lets a subscription bypass the catch-up window. Returns whether it has waited there.
-    pub fn hurry(&mut self, subscription: u32) -> bool {
+    pub fn bypass_catch_up_window(&mut self, subscription: u32) -> bool {
         let Some(entry) = self.subscriptions.get_mut(&subscription) else { return false };
         entry.is_behind = false;
         let has_waited = entry.ready && self.catch_up.stop_waiting(subscription);

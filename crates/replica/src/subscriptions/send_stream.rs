@@ -165,16 +165,16 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
     }
 
     /// Queues a subscription because its partition's log has grown by `bytes`.
-    pub fn has_data(self: &Arc<Self>, subscription: u32, bytes: usize) {
+    pub fn on_append(self: &Arc<Self>, subscription: u32, bytes: usize) {
         self.appended.store(true, Ordering::Relaxed);
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
         let is_behind = entry.is_behind;
         let was_ready = std::mem::replace(&mut entry.ready, true);
-        state.catch_up.appended(bytes, is_behind);
+        state.catch_up.on_append(bytes, is_behind);
         if !was_ready {
             state.ready.push_back(subscription);
-        } else if !state.catch_up.can_go_on() {
+        } else if !state.catch_up.can_serve_next() {
             return;
         }
         drop(state);
@@ -188,22 +188,23 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// Notes an append on another stream of the same follower.
     pub fn appended_elsewhere(&self) {
-        self.state.lock().catch_up.appended(0, false);
+        self.state.lock().catch_up.on_append(0, false);
     }
 
     /// Passes an ack to its partition. The ack frees space in the catch-up window, and may bring the follower
     /// so close to the log end that commits wait for it from now on.
-    pub fn acked(&self, ack: &pb::Ack) {
+    pub fn on_ack(&self, ack: &pb::Ack) {
         let subscription = ack.subscription;
         let Some(partition) = self.partition(subscription) else { return };
         let counted = partition.acked(self.key(subscription), ack);
         let mut state = self.state.lock();
-        state.catch_up.acked(subscription, counted);
+        state.catch_up.on_ack(subscription, counted);
         let is_behind = state.subscriptions.get(&subscription).is_some_and(|entry| entry.is_behind);
-        let can_go_on = state.catch_up.can_go_on();
+        let can_serve_next = state.catch_up.can_serve_next();
         drop(state);
-        let is_urgent = is_behind && partition.waits_for(self.follower) && self.state.lock().hurry(subscription);
-        if can_go_on || is_urgent {
+        let is_urgent =
+            is_behind && partition.waits_for(self.follower) && self.state.lock().bypass_catch_up_window(subscription);
+        if can_serve_next || is_urgent {
             self.waker.wake();
         }
     }
@@ -211,7 +212,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
     /// Notes that the partition's high watermark has risen. The next data carries it to the
     /// follower. Without data it is sent at the next tick: followers need it only when leaders
     /// change.
-    pub fn watermark_moved(self: &Arc<Self>, subscription: u32) {
+    pub fn on_watermark_moved(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
         if std::mem::replace(&mut entry.stale, true) {
@@ -296,7 +297,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         let subscriptions = std::mem::take(&mut state.subscriptions);
         drop(state);
         for (subscription, entry) in subscriptions {
-            entry.partition.stream_broken(self.key(subscription), self.probed());
+            entry.partition.on_stream_broken(self.key(subscription), self.probed());
         }
         self.waker.wake();
     }

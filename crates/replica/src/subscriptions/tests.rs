@@ -94,7 +94,7 @@ impl StreamedReplica for EndlessBacklog {
         pb::Watermarks::default()
     }
 
-    fn stream_broken(self: &Arc<Self>, _: SubscriptionKey, _: Option<MonotonicTime>) {}
+    fn on_stream_broken(self: &Arc<Self>, _: SubscriptionKey, _: Option<MonotonicTime>) {}
 }
 
 /// Plays a leader that sends all that it is allowed. Returns that number of bytes.
@@ -103,7 +103,7 @@ fn use_allowance(stream: &Arc<FetchStream<Broker>>) -> usize {
     while let Poll::Ready(Some(frame)) = stream.poll_frame(0, &mut Context::from_waker(Waker::noop())) {
         bytes += frame.allowances.iter().map(|allowance| allowance.bytes.unwrap() as usize).sum::<usize>();
     }
-    stream.records_received(0, bytes);
+    stream.on_records(0, bytes);
     bytes
 }
 
@@ -135,7 +135,7 @@ fn an_append_restores_the_catch_up_limit_on_all_streams_of_that_follower() {
         streams.each_ref().map(|stream| stream.poll_frame(&mut Context::from_waker(Waker::noop()), 1).is_ready())
     };
     assert_eq!([sending(), sending()], [[true; 3]; 2]);
-    streams[0].has_data(0, 0);
+    streams[0].on_append(0, 0);
     assert_eq!(sending(), [false, false, true]);
 }
 

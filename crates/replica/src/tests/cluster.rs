@@ -304,7 +304,7 @@ impl Cluster {
             (state.image.clone(), MetadataDelta::between(&MetadataImage::default(), &state.image))
         };
         manager.publish(&delta, &Arc::new(image));
-        manager.registered(epoch);
+        manager.on_registered(epoch);
         self.nodes.insert(id, Node { manager, runtime });
     }
 
@@ -354,7 +354,7 @@ impl Cluster {
         let node = &self.nodes[&leader];
         node.runtime.block_on(async {
             let deadline = tokio::time::Instant::now() + max_wait;
-            node.manager.committed(AT, appended.leader_epoch, appended.last_offset, deadline).await
+            node.manager.await_commit(AT, appended.leader_epoch, appended.last_offset, deadline).await
         })
     }
 

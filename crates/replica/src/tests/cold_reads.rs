@@ -49,7 +49,7 @@ fn a_fetch_waits_for_the_disk_on_another_thread() {
             isolation: Isolation::ReadUncommitted,
         };
         let manager = cluster.manager(1);
-        let fetched = cluster.block_on(1, manager.fetched(AT, read)).unwrap();
+        let fetched = cluster.block_on(1, manager.await_fetch(AT, read)).unwrap();
         let waited = memory.waited();
         assert!(!waited.is_empty(), "the log was read from the disk");
         assert!(!waited.contains(&std::thread::current().id()), "but not on the calling thread");
@@ -71,7 +71,7 @@ fn a_timestamp_lookup_waits_for_the_disk_on_another_thread() {
             assert_eq!(expected.offset >= 0, is_found);
             restart_cold(&mut cluster, &memory, tells);
             let manager = cluster.manager(1);
-            let lookup = manager.listed(AT, timestamp, Isolation::ReadUncommitted, None);
+            let lookup = manager.await_list_offset(AT, timestamp, Isolation::ReadUncommitted, None);
             assert_eq!(cluster.block_on(1, lookup).unwrap(), expected);
             let waited = memory.waited();
             assert!(!is_found || !waited.is_empty(), "what is found was read from the disk");

@@ -184,7 +184,7 @@ fn a_broker_that_misses_the_deletion_keeps_the_replica_or_renames_it() {
 }
 
 #[test]
-fn the_files_go_when_the_time_is_over_also_while_the_broker_is_down() {
+fn kept_files_are_deleted_even_if_they_expire_while_the_broker_is_down() {
     for is_down in [false, true] {
         let mut broker = with_records();
         broker.change(|image| delete(image, AT.topic_id));
@@ -275,7 +275,7 @@ fn a_full_disk_at_startup_does_not_cost_a_topic_that_was_undeleted_meanwhile() {
 
 /// The topic may have been undeleted while the broker was down.
 #[test]
-fn the_way_back_to_kafka_hides_kept_replicas() {
+fn a_rollback_to_kafka_hides_kept_replicas() {
     let mut broker = with_records();
     broker.change(|image| delete(image, AT.topic_id));
     broker.fs.kill();

@@ -19,7 +19,7 @@ fn delete(cluster: &Cluster, leader: i32, offset: Offset, max_wait: Duration) ->
     let deleted = manager.delete_records(AT, offset)?;
     cluster.block_on(leader, async {
         let deadline = tokio::time::Instant::now() + max_wait;
-        manager.deleted(AT, deleted, deadline).await
+        manager.await_deletion(AT, deleted, deadline).await
     })
 }
 
@@ -116,7 +116,7 @@ fn a_waiting_deletion_fails_when_the_leader_changes() {
     let deleted = cluster.manager(1).delete_records(AT, 1).unwrap();
     let outcome = cluster.block_on(1, async {
         let deadline = tokio::time::Instant::now() + WAIT_TIMEOUT;
-        let mut waiting = std::pin::pin!(cluster.manager(1).deleted(AT, deleted, deadline));
+        let mut waiting = std::pin::pin!(cluster.manager(1).await_deletion(AT, deleted, deadline));
         let waits = std::future::poll_fn(|cx| Poll::Ready(waiting.as_mut().poll(cx).is_pending())).await;
         assert!(waits, "the third one is not dead for the controller");
         cluster.controller.elect(2, &[1, 2]);

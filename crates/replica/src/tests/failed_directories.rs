@@ -103,7 +103,7 @@ impl Rig {
     /// Starts the broker and registers it.
     fn start(&mut self, names: &[&str]) -> Node {
         let node = Node(self.open(names).unwrap());
-        node.0.registered(self.register());
+        node.0.on_registered(self.register());
         node.publish(&MetadataImage::default(), &self.image);
         let missing = node.0.missing();
         assert_eq!(node.0.has_missing(), missing != MissingReplicas::default());
@@ -115,7 +115,7 @@ impl Rig {
                 assert_eq!(node.append(at.partition), Err(AppendError::NotLeaderOrFollower));
                 self.lead(at.partition, false);
             }
-            node.0.registered(self.register());
+            node.0.on_registered(self.register());
             node.publish(&before, &self.image);
             assert!(!node.0.has_missing());
             missing.unconfirmed.iter().for_each(|at| self.elect(&node, at.partition));
@@ -144,7 +144,7 @@ impl Rig {
     /// Starts the broker and checks that it finds this replica missing.
     fn start_and_miss(&mut self, partition: i32) -> Node {
         let probe = Node(self.open(&["a", "b"]).unwrap());
-        probe.0.registered(self.register());
+        probe.0.on_registered(self.register());
         probe.publish(&MetadataImage::default(), &self.image);
         let expected = MissingReplicas { gone: [at(partition)].into(), ..MissingReplicas::default() };
         assert_eq!(probe.0.missing(), expected);
@@ -177,7 +177,7 @@ impl Rig {
 impl Node {
     fn publish(&self, before: &MetadataImage, image: &MetadataImage) {
         self.0.publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
-        self.0.controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
+        self.0.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
     }
 
     fn append(&self, partition: i32) -> Result<i64, AppendError> {
@@ -227,7 +227,7 @@ fn a_replica_that_may_be_in_a_failed_directory_is_not_created_again() {
     assert_eq!(node.append(3), Ok(0));
     // Registering the same process again does not reveal anything about the failed directory.
     let before = rig.image.clone();
-    node.0.registered(rig.register());
+    node.0.on_registered(rig.register());
     node.publish(&before, &rig.image);
     assert_eq!(node.append(1), Err(AppendError::Storage));
     assert_eq!(node.append(3), Ok(1));

@@ -16,7 +16,7 @@ fn commit_to_all(cluster: &Cluster) {
         let leader = cluster.manager(1);
         let appended = leader.append(at, batch(&["a"]), Acks::All, AppendOrigin::Client).unwrap();
         let deadline = tokio::time::Instant::now() + Duration::from_secs(60);
-        cluster.block_on(1, leader.committed(at, appended.leader_epoch, appended.last_offset, deadline)).unwrap();
+        cluster.block_on(1, leader.await_commit(at, appended.leader_epoch, appended.last_offset, deadline)).unwrap();
         assert_eq!(cluster.manager(2).partition_state(at).unwrap().flushed_offset, appended.last_offset + 1);
     }
 }

@@ -185,7 +185,7 @@ fn a_leader_whose_log_has_a_higher_epoch_asks_for_one_until_it_has_it() {
         assert!(!broker.replicas.manager().is_leader(AT));
         let request = broker.replicas.isr_request().expect("it asks");
         assert_eq!(request.changes()[0].log_epoch, Some(LeaderEpoch(7)));
-        request.responded(Err(IsrChangeFailure::NotTaken("no controller".to_owned())));
+        request.on_response(Err(IsrChangeFailure::NotTaken("no controller".to_owned())));
         broker.replicas.run_housekeeping();
     }
     broker.change_partition(|state| state.leader_epoch = LeaderEpoch(8));

@@ -105,7 +105,7 @@ fn a_crash_between_any_two_changes_of_files_loses_nothing() {
 }
 
 #[test]
-fn the_directory_where_it_is_ends_a_move() {
+fn a_move_to_the_current_directory_cancels_the_move() {
     let mut broker = Broker::start();
     broker.produce("one");
     broker.move_to("/b").unwrap();

@@ -55,7 +55,7 @@ fn without_free_file_descriptors_a_leader_only_rejects_appends_and_reads() {
         let manager = cluster.manager(1);
         let unread = [
             manager.fetch(AT, FROM_THE_BEGINNING).unwrap_err(),
-            cluster.block_on(1, manager.fetched(AT, FROM_THE_BEGINNING)).unwrap_err(),
+            cluster.block_on(1, manager.await_fetch(AT, FROM_THE_BEGINNING)).unwrap_err(),
         ];
         assert_eq!(unread, [FetchError::TooManyOpenFiles; 2]);
         assert_eq!(unread[0].error_code(), ErrorCode::KafkaStorageError);

@@ -44,7 +44,7 @@ fn a_consumer_finds_records_that_were_acked_by_the_leader_alone() {
     for offset in 0..20 {
         assert_eq!(cluster.produce(1, Acks::Leader, &["a"]).unwrap().last_offset, offset);
         let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
-        cluster.block_on(1, cluster.manager(1).acked_committed(AT, deadline));
+        cluster.block_on(1, cluster.manager(1).wait_for_acked_commit(AT, deadline));
         let latest = cluster.manager(1).list_offset(AT, -1, Isolation::ReadUncommitted, None).unwrap();
         assert_eq!(latest.offset, offset + 1);
     }
@@ -182,7 +182,7 @@ fn waiting_requests_fail_when_too_few_replicas_are_in_sync() {
     cluster.kill(2);
     let appended = cluster.manager(1).append(AT, batch(&["b"]), Acks::All, AppendOrigin::Client).unwrap();
     let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
-    let waiting = cluster.manager(1).committed(AT, appended.leader_epoch, appended.last_offset, deadline);
+    let waiting = cluster.manager(1).await_commit(AT, appended.leader_epoch, appended.last_offset, deadline);
     cluster.controller.fence(&[2]);
     assert_eq!(cluster.block_on(1, waiting), Err(AppendError::NotEnoughReplicasAfterAppend));
 }
@@ -194,7 +194,7 @@ fn waiting_requests_fail_when_the_leader_changes() {
     cluster.kill(2);
     let appended = cluster.produce(1, Acks::Leader, &["b"]).unwrap();
     let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
-    let waiting = cluster.manager(1).committed(AT, appended.leader_epoch, appended.last_offset, deadline);
+    let waiting = cluster.manager(1).await_commit(AT, appended.leader_epoch, appended.last_offset, deadline);
     let mut reader = DataWaiter::default();
     reader.watch(cluster.manager(1), AT, 0);
     cluster.controller.elect(2, &[2]);
@@ -326,7 +326,7 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     assert_eq!(listed, Err(FetchError::NotLeaderOrFollower));
     assert!(cluster.manager(1).has_lost_leadership(AT));
     await_condition("it leads again", || {
-        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
+        cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
         cluster.produce(1, Acks::Leader, &["a"]).is_ok()
     });
 }
@@ -337,7 +337,7 @@ fn without_unclean_elections_a_leader_does_not_need_followers_outside_the_isr() 
     cluster.kill(3);
     cluster.controller.fence(&[3]);
     let response = HeartbeatOutcome { unclean_leader_election: Some(false), ..HeartbeatOutcome::default() };
-    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &response));
+    assert!(cluster.manager(1).on_controller_response(std::time::Instant::now(), &response));
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
 }
@@ -349,11 +349,11 @@ fn a_single_replica_leads_until_it_learns_that_it_was_replaced() {
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     // The controller has fenced the broker, and the metadata here does not show it yet.
     let fenced = HeartbeatOutcome { fenced: true, ..HeartbeatOutcome::default() };
-    assert!(!cluster.manager(1).controller_heard(std::time::Instant::now(), &fenced));
+    assert!(!cluster.manager(1).on_controller_response(std::time::Instant::now(), &fenced));
     assert_eq!(cluster.produce(1, Acks::Leader, &["b"]), Err(AppendError::NotLeaderOrFollower));
-    assert!(cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default()));
+    assert!(cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default()));
     cluster.produce(1, Acks::Leader, &["b"]).unwrap();
-    cluster.manager(1).deposed();
+    cluster.manager(1).on_deposed();
     assert_eq!(cluster.produce(1, Acks::Leader, &["c"]), Err(AppendError::NotLeaderOrFollower));
 }
 
@@ -381,7 +381,7 @@ fn without_controllers_no_final_errors_are_sent() {
     // The next leader may have the records that are missing here.
     assert_eq!((append(), beyond()), (ErrorCode::NotLeaderOrFollower, ErrorCode::NotLeaderOrFollower));
     await_condition("it is sure again", || {
-        manager.controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
+        manager.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
         (append(), beyond()) == (ErrorCode::OutOfOrderSequenceNumber, ErrorCode::OffsetOutOfRange)
     });
 }
@@ -392,7 +392,7 @@ fn waiting_producers_get_an_error_when_the_controller_is_lost() {
     cluster.kill(2);
     let appended = std::cell::OnceCell::new();
     await_condition("an append within a session", || {
-        cluster.manager(1).controller_heard(std::time::Instant::now(), &HeartbeatOutcome::default());
+        cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
         let tried = cluster.manager(1).append(AT, batch(&["a"]), Acks::All, AppendOrigin::Client);
         tried.is_ok_and(|tried| appended.set(tried).is_ok())
     });

@@ -101,7 +101,7 @@ fn a_disconnected_broker_deletes_nothing_until_a_controller_confirms_its_metadat
         clean_up(&broker);
         let core = broker.replicas.manager().core();
         let response = HeartbeatOutcome { metadata_version: broker.image.version + 1, ..HeartbeatOutcome::default() };
-        core.controller_heard(core.now(), &response);
+        core.on_controller_response(core.now(), &response);
         clean_up(&broker);
         broker.change(|_| {});
         assert_eq!(broker.values().len(), RECORDS, "{key}");

@@ -51,7 +51,7 @@ impl Leader {
         }
         let anyone = self.unclean_election.unwrap_or(unclean_default);
         let may_be_elected = |replica: &&ReplicaProgress| {
-            let is_clean = self.isr.counts(replica.broker) || self.elr.contains(&replica.broker);
+            let is_clean = self.isr.maximal_contains(replica.broker) || self.elr.contains(&replica.broker);
             replica.broker != self.me && (anyone || is_clean)
         };
         let mut confirmation = FollowerConfirmation::NotNeeded;

@@ -159,7 +159,7 @@ impl Leader {
     pub fn replicated_offset(&self) -> Offset {
         let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
         followers
-            .map(|replica| replica.counted(Durability::Flushed).unwrap_or(0))
+            .map(|replica| replica.stored_offset(Durability::Flushed).unwrap_or(0))
             .fold(self.high_watermark, Offset::min)
     }
 
@@ -189,26 +189,26 @@ impl Leader {
     /// Processes an event and appends its effects to `effects`.
     pub fn step(&mut self, now: MonotonicTime, event: LeaderEvent, effects: &mut Vec<LeaderEffect>) {
         match event {
-            LeaderEvent::Appended { log_end_offset } => self.appended(now, log_end_offset, effects),
-            LeaderEvent::Flushed { flushed_offset } => self.flushed(now, flushed_offset, effects),
+            LeaderEvent::Appended { log_end_offset } => self.on_append(now, log_end_offset, effects),
+            LeaderEvent::Flushed { flushed_offset } => self.on_flush(now, flushed_offset, effects),
             LeaderEvent::Subscribed { request, log_start_offset, epoch_end } => {
                 self.log.start = log_start_offset;
-                self.subscribed(now, request, epoch_end, effects);
+                self.on_subscribe(now, request, epoch_end, effects);
             }
             LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset } => {
-                self.acked(now, key, written_offset, flushed_offset, log_start_offset, effects);
+                self.on_ack(now, key, written_offset, flushed_offset, log_start_offset, effects);
             }
             LeaderEvent::LogStartMoved { log_start_offset, durable_log_start_offset } => {
                 self.log.start = log_start_offset;
                 self.durable_start = durable_log_start_offset;
             }
-            LeaderEvent::Unsubscribed { key } => self.subscription_ended(now, key, |_| None, effects),
+            LeaderEvent::Unsubscribed { key } => self.end_subscription(now, key, |_| None, effects),
             LeaderEvent::StreamBroken { key, probed } => {
                 // The follower may still follow and open another stream in a moment.
-                self.subscription_ended(now, key, |before| probed.max(before), effects);
+                self.end_subscription(now, key, |before| probed.max(before), effects);
             }
-            LeaderEvent::FollowerDiskFull { key } => self.follower_disk_full(now, key, effects),
-            LeaderEvent::ViewChanged(view) => self.view_changed(now, view, effects),
+            LeaderEvent::FollowerDiskFull { key } => self.on_follower_disk_full(now, key, effects),
+            LeaderEvent::ViewChanged(view) => self.on_view_change(now, view, effects),
             LeaderEvent::IsrResponse { partition_epoch, response } => {
                 self.on_isr_response(now, partition_epoch, response, effects);
             }
@@ -234,7 +234,7 @@ impl Leader {
         }
     }
 
-    fn appended(&mut self, now: MonotonicTime, log_end_offset: Offset, effects: &mut Vec<LeaderEffect>) {
+    fn on_append(&mut self, now: MonotonicTime, log_end_offset: Offset, effects: &mut Vec<LeaderEffect>) {
         assert!(log_end_offset >= self.log.end, "a leader's log only grows: {} to {log_end_offset}", self.log.end);
         self.observe_followers(now);
         self.log.end = log_end_offset;
@@ -243,13 +243,13 @@ impl Leader {
         }
     }
 
-    fn flushed(&mut self, now: MonotonicTime, flushed_offset: Offset, effects: &mut Vec<LeaderEffect>) {
+    fn on_flush(&mut self, now: MonotonicTime, flushed_offset: Offset, effects: &mut Vec<LeaderEffect>) {
         assert!(flushed_offset <= self.log.end, "flushed {flushed_offset} past the log end {}", self.log.end);
         self.log.flushed = self.log.flushed.max(flushed_offset);
         self.advance_high_watermark(now, effects);
     }
 
-    fn subscribed(
+    fn on_subscribe(
         &mut self,
         now: MonotonicTime,
         request: SubscribeRequest,
@@ -286,7 +286,7 @@ impl Leader {
         let Some(replica) = self.replica_mut(key.broker) else { return };
         replica.began_empty |= request.log_end_offset == log_start_offset;
         let flushed = request.flushed_offset.min(request.log_end_offset);
-        replica.subscribed(key, request.log_end_offset, flushed, request.log_start_offset);
+        replica.on_subscribe(key, request.log_end_offset, flushed, request.log_start_offset);
         replica.observe(durability, log_end, now);
         effects.push(LeaderEffect::Accept { key, from: request.log_end_offset });
         self.advance_high_watermark(now, effects);
@@ -314,7 +314,7 @@ impl Leader {
         Ok(())
     }
 
-    fn acked(
+    fn on_ack(
         &mut self,
         now: MonotonicTime,
         key: SubscriptionKey,
@@ -334,7 +334,7 @@ impl Leader {
             let error = ErrorCode::InvalidRequest;
             return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
         }
-        replica.acked(written, flushed, log_start);
+        replica.on_ack(written, flushed, log_start);
         replica.observe(durability, log_end, now);
         self.advance_high_watermark(now, effects);
         self.propose(now, effects);
@@ -343,7 +343,7 @@ impl Leader {
     /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. It leaves the
     /// ISR later, when it lags or the controller fences it. `probed` maps the last probe acknowledged on earlier
     /// streams to the one that counts from now on.
-    fn subscription_ended(
+    fn end_subscription(
         &mut self,
         now: MonotonicTime,
         key: SubscriptionKey,
@@ -359,7 +359,7 @@ impl Leader {
 
     /// Handles a follower whose disk is full. It cannot write more records, so its removal from the ISR is proposed
     /// immediately, without the time that a slow follower gets.
-    fn follower_disk_full(&mut self, now: MonotonicTime, key: SubscriptionKey, effects: &mut Vec<LeaderEffect>) {
+    fn on_follower_disk_full(&mut self, now: MonotonicTime, key: SubscriptionKey, effects: &mut Vec<LeaderEffect>) {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         replica.key = None;
         replica.probed_before = None;
@@ -369,7 +369,7 @@ impl Leader {
         self.advance_high_watermark(now, effects);
     }
 
-    fn view_changed(&mut self, now: MonotonicTime, view: LeadershipView, effects: &mut Vec<LeaderEffect>) {
+    fn on_view_change(&mut self, now: MonotonicTime, view: LeadershipView, effects: &mut Vec<LeaderEffect>) {
         assert_eq!(view.leader_epoch, self.leader_epoch, "another leader epoch needs another leader");
         let enough_before = self.check_append().is_ok();
         self.update_replicas(&view);
@@ -416,7 +416,7 @@ impl Leader {
         let in_sync = self.replicas.iter().filter(|r| r.broker != self.me && self.isr.committed().contains(&r.broker));
         let with_offset = in_sync.filter(move |replica| {
             replica.log_start().is_some_and(|start| start <= offset)
-                && replica.counted(Durability::Written).is_some_and(|end| end >= offset)
+                && replica.stored_offset(Durability::Written).is_some_and(|end| end >= offset)
         });
         with_offset.map(|replica| replica.broker)
     }
@@ -432,7 +432,11 @@ impl Leader {
 
     fn advance_high_watermark(&mut self, now: MonotonicTime, effects: &mut Vec<LeaderEffect>) {
         let members = self.replicas.iter().filter(|r| self.holds_high_watermark(r, now)).map(|r| {
-            if r.broker == self.me { Some(self.log.counted(self.durability)) } else { r.counted(self.durability) }
+            if r.broker == self.me {
+                Some(self.log.stored_offset(self.durability))
+            } else {
+                r.stored_offset(self.durability)
+            }
         });
         let candidate = high_watermark::candidate(members);
         let to = high_watermark::advance(self.high_watermark, candidate, self.epoch_start, self.check_append().is_ok());
@@ -446,9 +450,9 @@ impl Leader {
     /// It also waits for a follower that is about to join: otherwise the high watermark of a single
     /// leader would move ahead with every append, and the follower could never join.
     fn holds_high_watermark(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
-        self.isr.counts(replica.broker)
+        self.isr.maximal_contains(replica.broker)
             || (replica.is_wanted_in_isr()
-                && replica.counted(self.durability).is_some()
+                && replica.stored_offset(self.durability).is_some()
                 && replica.is_about_to_join(now))
     }
 
@@ -460,7 +464,7 @@ impl Leader {
             self.high_watermark,
             self.log.end
         );
-        assert!(self.isr.counts(self.me), "leader {} is not in its ISR {:?}", self.me, self.isr);
+        assert!(self.isr.maximal_contains(self.me), "leader {} is not in its ISR {:?}", self.me, self.isr);
         assert!(
             self.isr.committed().iter().all(|id| self.replicas.iter().any(|r| r.broker == *id)),
             "ISR {:?} has a broker without a replica",

@@ -103,7 +103,7 @@ impl ReplicaProgress {
         self.last_caught_up = Some(now);
     }
 
-    pub fn subscribed(&mut self, key: SubscriptionKey, written: Offset, flushed: Offset, log_start: Offset) {
+    pub fn on_subscribe(&mut self, key: SubscriptionKey, written: Offset, flushed: Offset, log_start: Offset) {
         self.key = Some(key);
         self.newest = Some(key);
         self.disk_full = false;
@@ -119,7 +119,7 @@ impl ReplicaProgress {
 
     /// Records an ack. Within a subscription the offsets only rise, so a lower one is late and
     /// ignored.
-    pub fn acked(&mut self, written: Offset, flushed: Offset, log_start: Offset) {
+    pub fn on_ack(&mut self, written: Offset, flushed: Offset, log_start: Offset) {
         if let Some(acked) = &mut self.acked {
             // The log start may fall: a log that is restarted within a batch first holds the whole
             // batch.
@@ -134,7 +134,7 @@ impl ReplicaProgress {
 
     /// The replica's written or flushed offset, depending on `durability`. `None` if the replica has not reported under
     /// its current broker epoch.
-    pub fn counted(&self, durability: Durability) -> Option<Offset> {
+    pub fn stored_offset(&self, durability: Durability) -> Option<Offset> {
         let acked = self.acked.filter(|a| a.broker_epoch == self.broker_epoch)?;
         Some(match durability {
             Durability::Written => acked.written,
@@ -149,7 +149,7 @@ impl ReplicaProgress {
         durability: Durability,
         probed: impl Fn(SubscriptionKey) -> Option<MonotonicTime>,
     ) -> Option<MonotonicTime> {
-        self.counted(durability)?;
+        self.stored_offset(durability)?;
         self.key.and_then(probed).max(self.probed_before)
     }
 
@@ -163,7 +163,7 @@ impl ReplicaProgress {
     /// Call it before the log end changes and with each ack. A follower that is always slightly
     /// behind is then not mistaken for one that has stopped.
     pub fn observe(&mut self, durability: Durability, leader_end: Offset, now: MonotonicTime) {
-        let Some(offset) = self.counted(durability) else { return };
+        let Some(offset) = self.stored_offset(durability) else { return };
         if offset >= leader_end {
             self.last_caught_up = Some(now);
             self.mark = None;

@@ -53,11 +53,11 @@ impl Leader {
     /// without this leader's knowledge.
     fn may_join(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         replica.broker != self.me
-            && !self.isr.counts(replica.broker)
+            && !self.isr.maximal_contains(replica.broker)
             && replica.is_wanted_in_isr()
             && replica.blocked_until <= now
             && replica
-                .counted(self.durability)
+                .stored_offset(self.durability)
                 .is_some_and(|offset| offset >= self.high_watermark && offset >= self.epoch_start)
     }
 
@@ -69,8 +69,10 @@ impl Leader {
             || self.replicas.iter().any(|r| {
                 if r.broker == self.me {
                     false
-                } else if self.isr.counts(r.broker) {
-                    !r.eligible || r.disk_full || r.counted(self.durability).is_none_or(|offset| offset < self.log.end)
+                } else if self.isr.maximal_contains(r.broker) {
+                    !r.eligible
+                        || r.disk_full
+                        || r.stored_offset(self.durability).is_none_or(|offset| offset < self.log.end)
                 } else {
                     r.is_wanted_in_isr()
                 }
@@ -113,7 +115,7 @@ impl Leader {
         if replica.disk_full {
             return Some(FollowerTrouble::DiskFull);
         }
-        let is_behind = replica.counted(self.durability).is_none_or(|offset| offset < self.log.end);
+        let is_behind = replica.stored_offset(self.durability).is_none_or(|offset| offset < self.log.end);
         let lags = is_behind && !replica.is_caught_up(now, self.settings.replica_lag_time_max);
         lags.then_some(FollowerTrouble::Lags)
     }
@@ -141,14 +143,14 @@ impl Leader {
                 pending.resend_at = Some(retry);
                 pending.unknown_at = Some(now);
             }
-            (IsrResponse::Rejected(error), Some(_)) => self.rejected(now, error),
+            (IsrResponse::Rejected(error), Some(_)) => self.on_rejection(now, error),
         }
         self.advance_high_watermark(now, effects);
         self.propose(now, effects);
     }
 
     /// Handles the controller's rejection of the pending proposal.
-    fn rejected(&mut self, now: MonotonicTime, error: ErrorCode) {
+    fn on_rejection(&mut self, now: MonotonicTime, error: ErrorCode) {
         let lifetime = self.settings.isr_request_lifetime;
         let Some(pending) = self.isr.pending_mut() else { return };
         match error {

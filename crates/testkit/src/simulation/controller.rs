@@ -179,7 +179,7 @@ impl ControllerProcess {
             }
             EndEvent::NotConnected { rejected } => {
                 if let Some(probe) = self.probes.remove(&connection) {
-                    let result = if rejected { ProbeResult::Rejected } else { ProbeResult::NoResponse };
+                    let result = if rejected { ProbeResult::ConnectionRefused } else { ProbeResult::NoResponse };
                     self.probed(probe, result, env);
                 }
             }

@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_the_brokers_file_says_goes_before_the_controllers() {
+    fn only_explicit_broker_settings_override_controller_defaults() {
         let asked = |raw: &[&str]| {
             let raw = raw.iter().map(|key| ((*key).to_owned(), String::new())).collect();
             let config =

@@ -37,7 +37,7 @@ pub(super) fn rejected<'a>(
             Operation::AlterConfigs,
             Resource::Cluster,
         ) {
-            return Some(Outcome::of(Resource::Cluster.rejection(), Resource::Cluster.rejection_message()));
+            return Some(Outcome::of(Resource::Cluster.rejection(), Resource::Cluster.denial_message()));
         }
         let cordoned = CordonedLogDirs::parse(new.value);
         match node.is_controller() {

@@ -102,7 +102,7 @@ impl<S: Node> Description<'_, S> {
 
     fn authorize(&self, resource: Resource<'_>) -> Result<(), Outcome> {
         let may = self.ctx.is_authorized(Operation::DescribeConfigs, resource);
-        if may { Ok(()) } else { Err(Outcome::of(resource.rejection(), resource.rejection_message())) }
+        if may { Ok(()) } else { Err(Outcome::of(resource.rejection(), resource.denial_message())) }
     }
 
     fn topic(&self, name: &str) -> Result<Vec<Entry>, Outcome> {

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_directory_that_failed_nothing_more_is_known() {
+    fn an_offline_directory_reports_only_its_path_and_error() {
         let failed = DirectoryDescription {
             path: "/gone".into(),
             is_offline: true,

@@ -27,7 +27,7 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
     /// Builds the response from `results`, which has one result for each item of the request, in order.
-    fn responded(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
+    fn build_response(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
     /// The error if this node rejects the request without forwarding it.
     fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
@@ -79,7 +79,7 @@ pub(crate) async fn forward<R: Forwarded>(
         Ok(response) => Ok(response),
         Err(rejection) => {
             tracing::info!(client = %ctx.peer.address, request = %R::KEY, "not done: {}", rejection.message.as_deref().unwrap_or_default());
-            Ok(request.responded(version, &mut repeat(rejection.result())))
+            Ok(request.build_response(version, &mut repeat(rejection.result())))
         }
     }
 }
@@ -102,7 +102,7 @@ pub(crate) async fn ask<R: Forwarded>(
     };
     let (response, metadata_version) =
         match ask_controller(state.controller(), caller, needs_authorizer, request, version, timeout).await? {
-            Ok(responded) => responded,
+            Ok(outcome) => outcome,
             Err(rejection) => return Ok(Err(rejection)),
         };
     let left = deadline.saturating_duration_since(Instant::now()).max(MIN_TIMEOUT);
@@ -166,7 +166,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         Err(error) => return Ok(Err(Outcome::of(error.error_code(), error.to_string()))),
     };
     match outcome {
-        ForwardOutcome::HandlerResponse(reply) => {
+        ForwardOutcome::Response(reply) => {
             match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
                 ErrorCode::None => {}
                 ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
@@ -180,7 +180,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         ForwardOutcome::Released(reply) => {
             let missing =
                 Outcome::of(ErrorCode::UnknownServerError, "The controller returned no result for this item.").result();
-            let response = request.responded(version, &mut reply.results.into_iter().chain(repeat(missing)));
+            let response = request.build_response(version, &mut reply.results.into_iter().chain(repeat(missing)));
             Ok(Ok((response, reply.version)))
         }
         ForwardOutcome::NotServed => {

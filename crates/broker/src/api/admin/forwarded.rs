@@ -99,7 +99,7 @@ impl Forwarded for CreateTopicsRequest {
 
     /// The number of partitions is left out. That tells clients that there are no settings in the
     /// response either.
-    fn responded(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
         let topics = self.topics.iter().zip(results).map(|(topic, result)| {
             let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();
             let (error_code, error_message) = outcome(result);
@@ -119,7 +119,7 @@ impl Forwarded for DeleteTopicsRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, version: i16, results: Results<'_>) -> DeleteTopicsResponse {
+    fn build_response(&self, version: i16, results: Results<'_>) -> DeleteTopicsResponse {
         let responses = released::topics_to_delete(self, version).into_iter().zip(results).map(|(topic, result)| {
             let (error_code, error_message) = outcome(result);
             DeletableTopicResult { name: topic.name, topic_id: topic.topic_id, error_code, error_message }
@@ -133,7 +133,7 @@ impl Forwarded for DeleteTopicsRequest {
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
         (!ctx.state.config().delete_topic)
             .then(|| Outcome::of(code, "Topic deletion is disabled (delete.topic.enable=false)."))
-            .or_else(|| schemas_topic::rejected_deletion(ctx, &released::topics_to_delete(self, version), code))
+            .or_else(|| schemas_topic::check_topic_deletion(ctx, &released::topics_to_delete(self, version), code))
     }
 
     fn released_form(&self, version: i16) -> Option<Operation> {
@@ -146,7 +146,7 @@ impl Forwarded for CreatePartitionsRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> CreatePartitionsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> CreatePartitionsResponse {
         let results = self.topics.iter().zip(results).map(|(topic, result)| {
             let (error_code, error_message) = outcome(result);
             CreatePartitionsTopicResult { name: topic.name.clone(), error_code, error_message }
@@ -168,7 +168,7 @@ impl Forwarded for AlterConfigsRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> AlterConfigsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterConfigsResponse {
         let responses = self.resources.iter().zip(results).map(|(resource, result)| {
             let (error_code, error_message) = outcome(result);
             let resource_type = resource.resource_type;
@@ -191,7 +191,7 @@ impl Forwarded for AlterConfigsRequest {
             values: resource.configs.iter().map(|c| (&*c.name, c.value.as_deref())).collect(),
             replaces_all: true,
         });
-        schemas_topic::rejected_replacement(ctx, self)
+        schemas_topic::check_config_replacement(ctx, self)
             .or_else(|| cordons::rejected(ctx, values))
             .or_else(|| stores::rejected(ctx, all))
     }
@@ -206,7 +206,7 @@ impl Forwarded for IncrementalAlterConfigsRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> IncrementalAlterConfigsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> IncrementalAlterConfigsResponse {
         let responses = self.resources.iter().zip(results).map(|(resource, result)| {
             let (error_code, error_message) = outcome(result);
             let resource_type = resource.resource_type;
@@ -251,7 +251,7 @@ impl Forwarded for AlterClientQuotasRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> AlterClientQuotasResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterClientQuotasResponse {
         let entries = self.entries.iter().zip(results).map(|(entry, result)| {
             let (error_code, error_message) = outcome(result);
             let parts = entry.entity.iter().cloned();
@@ -267,7 +267,7 @@ impl Forwarded for CreateAclsRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> CreateAclsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> CreateAclsResponse {
         let results = results.take(self.creations.len()).map(outcome);
         let results = results.map(|(error_code, error_message)| AclCreationResult { error_code, error_message });
         CreateAclsResponse { results: results.collect(), ..Default::default() }
@@ -279,7 +279,7 @@ impl Forwarded for DeleteAclsRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> DeleteAclsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> DeleteAclsResponse {
         let results = results.take(self.filters.len()).map(outcome);
         let results = results.map(|(error_code, error_message)| DeleteAclsFilterResult {
             error_code,
@@ -295,7 +295,7 @@ impl Forwarded for UnregisterControllerRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> UnregisterControllerResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> UnregisterControllerResponse {
         let (error_code, error_message) = next(results);
         UnregisterControllerResponse { error_code, error_message, ..Default::default() }
     }
@@ -306,7 +306,7 @@ impl Forwarded for ElectLeadersRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, version: i16, results: Results<'_>) -> ElectLeadersResponse {
+    fn build_response(&self, version: i16, results: Results<'_>) -> ElectLeadersResponse {
         let (error_code, error_message) = next(results);
         let partition =
             |id: &i32| PartitionResult { partition_id: *id, error_code, error_message: error_message.clone() };
@@ -328,7 +328,7 @@ impl Forwarded for UpdateFeaturesRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> UpdateFeaturesResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> UpdateFeaturesResponse {
         let (error_code, error_message) = next(results);
         let results = self.feature_updates.iter().map(|update| UpdatableFeatureResult {
             feature: update.feature.clone(),
@@ -349,7 +349,7 @@ impl Forwarded for AlterPartitionReassignmentsRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> AlterPartitionReassignmentsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterPartitionReassignmentsResponse {
         let (error_code, error_message) = next(results);
         // Java's client reports the error only if the response lists every partition.
         let partition = |wanted: &ReassignablePartition| ReassignablePartitionResponse {
@@ -371,7 +371,7 @@ impl Forwarded for AddRaftVoterRequest {
         self.timeout_ms
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> AddRaftVoterResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AddRaftVoterResponse {
         let (error_code, error_message) = next(results);
         AddRaftVoterResponse { error_code, error_message, ..Default::default() }
     }
@@ -382,7 +382,7 @@ impl Forwarded for RemoveRaftVoterRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> RemoveRaftVoterResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> RemoveRaftVoterResponse {
         let (error_code, error_message) = next(results);
         RemoveRaftVoterResponse { error_code, error_message, ..Default::default() }
     }
@@ -393,7 +393,7 @@ impl Forwarded for UnregisterBrokerRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> UnregisterBrokerResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> UnregisterBrokerResponse {
         let (error_code, error_message) = next(results);
         UnregisterBrokerResponse { error_code, error_message, ..Default::default() }
     }

@@ -22,7 +22,7 @@ impl Forwarded for AlterUserScramCredentialsRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: Results<'_>) -> AlterUserScramCredentialsResponse {
+    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterUserScramCredentialsResponse {
         let deleted = self.deletions.iter().map(|deletion| &deletion.name);
         let users: BTreeSet<_> = deleted.chain(self.upsertions.iter().map(|upsertion| &upsertion.name)).collect();
         let results = users.into_iter().map(|user| {
@@ -40,7 +40,7 @@ macro_rules! token_requests {
                 TIMEOUT_MS
             }
 
-            fn responded(&self, _version: i16, results: Results<'_>) -> $response {
+            fn build_response(&self, _version: i16, results: Results<'_>) -> $response {
                 $response { error_code: next(results).0, $($time: -1,)+ ..Default::default() }
             }
         }

@@ -54,7 +54,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
     // In Kafka, controllers require a different permission than brokers.
     let operation = if ctx.state.is_controller() { Operation::ClusterAction } else { Operation::AlterConfigs };
     if !ctx.is_authorized(operation, Resource::Cluster) {
-        return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.rejection_message()));
+        return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.denial_message()));
     }
     check_own_id(ctx, &resource.resource_name)?;
     let mut changes = Vec::with_capacity(resource.configs.len());

@@ -13,7 +13,7 @@ use super::forward::Outcome;
 use crate::api::{Context, Node};
 use crate::schemas::protector;
 
-pub(super) fn rejected_deletion(
+pub(super) fn check_topic_deletion(
     ctx: &Context<impl Node>,
     topics: &[DeleteTopicState],
     code: ErrorCode,
@@ -29,7 +29,7 @@ pub(super) fn rejected_partitions(ctx: &Context<impl Node>, request: &CreatePart
 }
 
 /// Checks an AlterConfigs request. It must include `cleanup.policy`, because it deletes the settings that it omits.
-pub(super) fn rejected_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
+pub(super) fn check_config_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
     let mut resources = request.resources.iter().filter(|it| is_topic(it.resource_type, &it.resource_name));
     let is_harmful = resources.any(|resource| {
         !resource.configs.iter().any(|it| &*it.name == CLEANUP_POLICY.name() && is_compact(it.value.as_deref()))

@@ -207,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_are_told_as_distances_from_the_leader() {
+    fn voter_offsets_are_derived_from_their_lag() {
         let member =
             |node_id, last_log_index| QuorumMember { node_id, last_log_index, voter: true, ..Default::default() };
         let lagging = QuorumMember { ms_since_response: Some(7), ms_since_caught_up: Some(300), ..member(1, 90) };
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_is_as_far_as_its_last_heartbeat_said() {
+    fn observer_offsets_come_from_the_last_heartbeat() {
         let position = |broker_id, metadata_version, ms_since_caught_up| BrokerPosition {
             broker_id,
             metadata_version,

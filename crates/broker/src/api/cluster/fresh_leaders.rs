@@ -9,10 +9,10 @@ use tokio::time::Instant;
 use crate::api::Context;
 
 /// A metadata request counts as a refresh if its connection is at least this old.
-const AGE_OF_A_REFRESH: Duration = Duration::from_secs(1);
+const MIN_REFRESH_CONNECTION_AGE: Duration = Duration::from_secs(1);
 /// How long a refresh waits for this broker to notice the loss of a leader that the client has
 /// already noticed. A killed process needs some tens of milliseconds to close its connections.
-const GLANCE: Duration = Duration::from_millis(40);
+const LOSS_DETECTION_WAIT: Duration = Duration::from_millis(40);
 /// How long a refresh may wait for the next leader if this broker has lost the last one as well.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
@@ -24,7 +24,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, TopicId)]) -> Arc<MetadataImage> {
     let mut images = ctx.state.metadata.subscribe();
     let mut image = images.borrow_and_update().clone();
-    if ctx.peer.connected_at.elapsed() < AGE_OF_A_REFRESH {
+    if ctx.peer.connected_at.elapsed() < MIN_REFRESH_CONNECTION_AGE {
         return image;
     }
     let asked_at = Instant::now();
@@ -37,12 +37,12 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         let now = leaders(&image, topics);
         let lost = |id: BrokerId| id != this_broker && ctx.state.controller.lost_within(id, WAIT_TIMEOUT);
         let is_stale = now.iter().any(|(leader, _)| lost(*leader));
-        let limit = if is_stale { WAIT_TIMEOUT } else { GLANCE };
+        let limit = if is_stale { WAIT_TIMEOUT } else { LOSS_DETECTION_WAIT };
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }
         // The first wait is short, and only gives this broker time to notice a lost leader.
-        let next_look = if asked_at.elapsed() < GLANCE { GLANCE } else { limit };
+        let next_look = if asked_at.elapsed() < LOSS_DETECTION_WAIT { LOSS_DETECTION_WAIT } else { limit };
         if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();
         }

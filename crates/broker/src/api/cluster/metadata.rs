@@ -52,7 +52,12 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
     let response =
         TopicDescriber { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
     let topics = match wanted {
-        None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| response.listed(t)).collect(),
+        None => image
+            .topic_ids
+            .values()
+            .filter_map(|id| image.topic(*id))
+            .filter_map(|t| response.describe_if_visible(t))
+            .collect(),
         Some(wanted) => {
             let mut seen = HashSet::with_capacity(wanted.len());
             // A topic with an id is identified by that id alone, so duplicates with different names are removed too.
@@ -61,7 +66,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
                 false => (None, topic.topic_id),
             };
             let once = wanted.into_iter().filter(|topic| seen.insert(key(topic)));
-            once.map(|topic| response.asked(&image, topic)).collect()
+            once.map(|topic| response.describe_requested(&image, topic)).collect()
         }
     };
     let cluster_authorized_operations =
@@ -123,14 +128,14 @@ struct TopicDescriber<'a> {
 
 impl TopicDescriber<'_> {
     /// Describes a topic in the list of all topics. `None` if the client may not see it.
-    fn listed(&self, topic: &TopicImage) -> Option<MetadataResponseTopic> {
+    fn describe_if_visible(&self, topic: &TopicImage) -> Option<MetadataResponseTopic> {
         self.ctx.permits(Operation::Describe, Resource::Topic(&topic.name)).then(|| self.describe(topic))
     }
 
     /// Describes a topic that was asked for by name or id.
-    fn asked(&self, image: &MetadataImage, topic: MetadataRequestTopic) -> MetadataResponseTopic {
+    fn describe_requested(&self, image: &MetadataImage, topic: MetadataRequestTopic) -> MetadataResponseTopic {
         if topic.topic_id.is_zero() {
-            return self.asked_by_name(image, topic.name);
+            return self.describe_by_name(image, topic.name);
         }
         let found = image.topic(TopicId(topic.topic_id));
         match found.filter(|topic| self.ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name))) {
@@ -144,7 +149,7 @@ impl TopicDescriber<'_> {
         }
     }
 
-    fn asked_by_name(&self, image: &MetadataImage, name: Option<Str>) -> MetadataResponseTopic {
+    fn describe_by_name(&self, image: &MetadataImage, name: Option<Str>) -> MetadataResponseTopic {
         let Some(name) = name else { return rejected(ErrorCode::InvalidRequest, Some(Str::default()), TopicId::ZERO) };
         if !self.ctx.is_authorized(Operation::Describe, Resource::Topic(&name)) {
             return rejected(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO);

@@ -41,7 +41,7 @@ pub async fn handle(
             if let Ok(at) = found {
                 // Only committed records can be deleted, but a client may already name the offset
                 // of a record that it has just written.
-                ctx.state.replicas.acked_committed(at, begins + COMMIT_TIMEOUT).await;
+                ctx.state.replicas.wait_for_acked_commit(at, begins + COMMIT_TIMEOUT).await;
             }
             let deletion = match found {
                 Ok(at) => {
@@ -90,7 +90,7 @@ fn find(ctx: &Context, image: &MetadataImage, topic: &str, partition: i32) -> Re
 async fn complete(ctx: &Context, deletion: Deletion, deadline: Instant) -> DeleteRecordsPartitionResult {
     let done = match deletion.outcome {
         Ok(deleted) => {
-            ctx.state.replicas.deleted(deletion.at, deleted, deadline).await.map_err(|error| error.error_code())
+            ctx.state.replicas.await_deletion(deletion.at, deleted, deadline).await.map_err(|error| error.error_code())
         }
         Err(code) => Err(code),
     };

@@ -41,9 +41,9 @@ pub(crate) async fn convert(
     ctx: &Context,
     at: TopicIdPartition,
     mut fetched: Fetched,
-    terms: Conversion,
+    params: Conversion,
 ) -> Result<Fetched, ErrorCode> {
-    let mut converter = DownConverter::new(terms.format, terms.first_offset, terms.max_bytes);
+    let mut converter = DownConverter::new(params.format, params.first_offset, params.max_bytes);
     loop {
         let chunks = std::mem::take(&mut fetched.chunks);
         let is_at_end = chunks.is_empty();
@@ -57,11 +57,11 @@ pub(crate) async fn convert(
             fetch_offset: fetched.next_offset,
             current_leader_epoch: None,
             last_fetched_epoch: None,
-            max_bytes: terms.max_bytes,
+            max_bytes: params.max_bytes,
             at_least_one: true,
-            isolation: terms.isolation,
+            isolation: params.isolation,
         };
-        let next = ctx.state.replicas.fetched(at, read).await.map_err(|error| error.error_code())?;
+        let next = ctx.state.replicas.await_fetch(at, read).await.map_err(|error| error.error_code())?;
         fetched.chunks = next.chunks;
         fetched.next_offset = next.next_offset;
     }

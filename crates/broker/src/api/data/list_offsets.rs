@@ -27,7 +27,7 @@ const MAX_OLD_STYLE_OFFSETS: usize = 10_000;
 pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How many partitions of a request are searched at the same time. Each may wait for object storage.
-const LOOKUPS_AT_ONCE: usize = 8;
+const MAX_CONCURRENT_LOOKUPS: usize = 8;
 
 /// The replica id of tools that compare replicas (`DEBUGGING_REPLICA_ID`). Followers serve these tools too.
 const DEBUGGER: i32 = -2;
@@ -61,7 +61,7 @@ impl ListParameters {
     /// after its own record.
     async fn await_commits(&self, ctx: &Context, at: TopicIdPartition, asked: &ListOffsetsPartition) {
         if self.reader != OffsetReader::Debugger && !EARLIEST.contains(&asked.timestamp) {
-            ctx.state.replicas.acked_committed(at, self.deadline).await;
+            ctx.state.replicas.wait_for_acked_commit(at, self.deadline).await;
         }
     }
 }
@@ -78,12 +78,13 @@ pub async fn handle(
     };
     let timeout = (request.timeout_ms > 0).then(|| Duration::from_millis(request.timeout_ms as u64));
     let bucket_deadline = ctx.state.replicas.bucket_deadline(timeout);
-    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_TIMEOUT, bucket_deadline };
+    let params = ListParameters { reader, version, deadline: Instant::now() + COMMIT_TIMEOUT, bucket_deadline };
     let asked = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (&topic.name, asked)));
     let asked: Vec<_> = asked.collect();
     let mut responses = Vec::with_capacity(asked.len());
-    for some in asked.chunks(LOOKUPS_AT_ONCE) {
-        responses.extend(join_all(some.iter().map(|(topic, asked)| respond(ctx, topic, asked, terms))).await);
+    for some in asked.chunks(MAX_CONCURRENT_LOOKUPS) {
+        responses
+            .extend(join_all(some.iter().map(|(topic, asked)| partition_response(ctx, topic, asked, params))).await);
     }
     let mut responses = responses.into_iter();
     let of_topic = |topic: &ListOffsetsTopic| {
@@ -96,26 +97,26 @@ pub async fn handle(
     Ok(ListOffsetsResponse { topics, ..Default::default() })
 }
 
-async fn respond(
+async fn partition_response(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: ListParameters,
+    params: ListParameters,
 ) -> ListOffsetsPartitionResponse {
     let partition_index = asked.partition_index;
-    if terms.version < TIMESTAMPS_FROM {
-        let (error_code, old_style_offsets) = match list_segments(ctx, topic, asked, terms).await {
+    if params.version < TIMESTAMPS_FROM {
+        let (error_code, old_style_offsets) = match list_segments(ctx, topic, asked, params).await {
             Ok(offsets) => (ErrorCode::None.code(), offsets),
             Err(error) => (error.code(), Vec::new()),
         };
         return ListOffsetsPartitionResponse { partition_index, error_code, old_style_offsets, ..Default::default() };
     }
-    match list(ctx, topic, asked, terms).await {
+    match list(ctx, topic, asked, params).await {
         Ok(listed) => ListOffsetsPartitionResponse {
             partition_index,
             timestamp: listed.timestamp_ms,
             offset: listed.offset,
-            leader_epoch: if terms.version >= LEADER_EPOCH_FROM { listed.leader_epoch.0 } else { -1 },
+            leader_epoch: if params.version >= LEADER_EPOCH_FROM { listed.leader_epoch.0 } else { -1 },
             ..Default::default()
         },
         Err(error) => ListOffsetsPartitionResponse {
@@ -133,16 +134,17 @@ async fn list(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: ListParameters,
+    params: ListParameters,
 ) -> Result<ListedOffset, ErrorCode> {
-    if terms.version < lowest_version(asked.timestamp) || asked.timestamp < -6 {
+    if params.version < lowest_version(asked.timestamp) || asked.timestamp < -6 {
         return Err(ErrorCode::UnsupportedVersion);
     }
     let at = find(ctx, topic, asked)?;
-    terms.await_commits(ctx, at, asked).await;
+    params.await_commits(ctx, at, asked).await;
     let known = (asked.current_leader_epoch >= 0).then_some(LeaderEpoch(asked.current_leader_epoch));
-    let listed = ctx.state.replicas.listed_until(terms.bucket_deadline, at, asked.timestamp, terms.reader, known).await;
-    listed.map_err(|error| as_known_in(terms.version, error.error_code()))
+    let listed =
+        ctx.state.replicas.list_offset_until(params.bucket_deadline, at, asked.timestamp, params.reader, known).await;
+    listed.map_err(|error| error_for_version(params.version, error.error_code()))
 }
 
 /// Serves version 0 (Kafka before 0.10.1): lists the offsets of the segments last modified before the timestamp.
@@ -150,20 +152,20 @@ async fn list_segments(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: ListParameters,
+    params: ListParameters,
 ) -> Result<Vec<Offset>, ErrorCode> {
     if asked.timestamp < -2 {
         return Err(ErrorCode::UnsupportedVersion);
     }
     let at = find(ctx, topic, asked)?;
-    terms.await_commits(ctx, at, asked).await;
+    params.await_commits(ctx, at, asked).await;
     let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
     let replicas = ctx.state.replicas.clone();
     let timestamp = asked.timestamp;
     let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, offsets_max));
     // If the task does not run, the broker is stopping.
     let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
-    listed.map_err(|error| as_known_in(0, error.error_code()))
+    listed.map_err(|error| error_for_version(0, error.error_code()))
 }
 
 fn find(ctx: &Context, topic: &str, asked: &ListOffsetsPartition) -> Result<TopicIdPartition, ErrorCode> {
@@ -177,7 +179,7 @@ fn find(ctx: &Context, topic: &str, asked: &ListOffsetsPartition) -> Result<Topi
 }
 
 /// The error code, or a similar one that older clients know.
-fn as_known_in(version: i16, code: ErrorCode) -> ErrorCode {
+fn error_for_version(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         // OFFSET_NOT_AVAILABLE was added in version 5 (KIP-207).
         ErrorCode::OffsetNotAvailable if version < 5 => ErrorCode::LeaderNotAvailable,

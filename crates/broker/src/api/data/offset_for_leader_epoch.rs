@@ -28,7 +28,7 @@ pub async fn handle(
     for topic in request.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for asked in &topic.partitions {
-            partitions.push(respond(ctx, &topic.topic, asked, deadline).await);
+            partitions.push(partition_response(ctx, &topic.topic, asked, deadline).await);
         }
         topics.push(OffsetForLeaderTopicResult { partitions, topic: topic.topic });
     }
@@ -37,7 +37,12 @@ pub async fn handle(
     Ok(OffsetForLeaderEpochResponse { topics, ..Default::default() })
 }
 
-async fn respond(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition, deadline: Instant) -> EpochEndOffset {
+async fn partition_response(
+    ctx: &Context,
+    topic: &str,
+    asked: &OffsetForLeaderPartition,
+    deadline: Instant,
+) -> EpochEndOffset {
     let partition = asked.partition;
     let image = ctx.state.metadata.load();
     let of_brokers = (Operation::ClusterAction, Resource::Cluster);

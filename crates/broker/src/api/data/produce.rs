@@ -20,7 +20,7 @@ use raftsman_replica::{
 };
 
 use super::produce_rejection::{AppendRejection, target};
-use super::produce_schemas::{Validated, Validation, validate_at_once};
+use super::produce_schemas::{Validated, Validation, validate_inline};
 use super::produce_transactions::Transactions;
 use crate::api::produce_queue::AppendTurn;
 
@@ -90,12 +90,12 @@ pub async fn handle(
         -1 => Some(Acks::All),
         _ => None,
     };
-    let terms = ProduceParameters { acks, version, arrived: Instant::now() };
-    let deadline = terms.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
+    let params = ProduceParameters { acks, version, arrived: Instant::now() };
+    let deadline = params.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let transactions = Transactions::of(ctx, &request, version);
-    let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
-        true => append_all(ctx, request.topic_data, terms, &transactions, None).await,
-        false => Box::pin(append_in_turn(ctx, request, terms)).await,
+    let mut topics = match ctx.produced.queue.is_empty() && !transactions.need_coordinator() {
+        true => append_all(ctx, request.topic_data, params, &transactions, None).await,
+        false => Box::pin(append_in_turn(ctx, request, params)).await,
     };
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
@@ -123,7 +123,11 @@ pub async fn handle(
         .map(|topic| TopicProduceResponse {
             name: topic.name,
             topic_id: topic.topic_id,
-            partition_responses: topic.appends.into_iter().map(|append| respond(append, &mut hints, version)).collect(),
+            partition_responses: topic
+                .appends
+                .into_iter()
+                .map(|append| partition_response(append, &mut hints, version))
+                .collect(),
         })
         .collect();
     let response = ProduceResponse { responses, node_endpoints: node_endpoints(&hints), ..Default::default() };
@@ -132,12 +136,12 @@ pub async fn handle(
 
 /// Appends after the connection's earlier requests, and after checking whether the batches belong
 /// to a transaction.
-async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProduceParameters) -> Vec<Topic> {
+async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
     // The transaction state is looked up again, because earlier requests may have begun the transaction.
-    let mut transactions = Transactions::of(ctx, &request, terms.version);
-    transactions.ask(ctx, terms.version).await;
-    append_all(ctx, request.topic_data, terms, &transactions, Some(turn)).await
+    let mut transactions = Transactions::of(ctx, &request, params.version);
+    transactions.ask(ctx, params.version).await;
+    append_all(ctx, request.topic_data, params, &transactions, Some(turn)).await
 }
 
 /// Appends the records of every partition, in the order of the request. Without a `turn` the queue
@@ -145,17 +149,17 @@ async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProducePa
 async fn append_all<'a>(
     ctx: &'a Context,
     topics: Vec<TopicProduceData>,
-    terms: ProduceParameters,
+    params: ProduceParameters,
     transactions: &Transactions,
     mut turn: Option<AppendTurn<'a>>,
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
-    let mut validation = Validation::of_request(terms.arrived);
+    let mut validation = Validation::of_request(params.arrived);
     let mut yield_at = None;
     let mut held = HeldWakes::begin();
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
-        let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
+        let target = target(ctx, &image, &data.name, TopicId(data.topic_id), params.version);
         // Copying the name drops its reference to the request frame. Records that solely own the frame are modified in
         // place.
         let name = data.name.detached();
@@ -175,11 +179,11 @@ async fn append_all<'a>(
                 TopicIdPartition { topic_id: target.unwrap_or(TopicId(topic.topic_id)), partition: partition.index };
             let records = partition.records.map(|records| records.into_contiguous()).unwrap_or_default();
             let batch = BatchHeader::parse(&records).ok();
-            let ready = match admit(ctx, &topic, at, batch.as_ref(), terms, transactions) {
+            let ready = match admit(ctx, &topic, at, batch.as_ref(), params, transactions) {
                 Ok(admitted) => {
                     let appender = &admitted.appender;
-                    let accepts_legacy = terms.version < V2_ONLY_FROM;
-                    let valid = match validate_at_once(ctx, appender, at.topic_id, records, accepts_legacy) {
+                    let accepts_legacy = params.version < V2_ONLY_FROM;
+                    let valid = match validate_inline(ctx, appender, at.topic_id, records, accepts_legacy) {
                         Validated::Done(valid) => valid,
                         Validated::NeedsFullCheck(unchecked) => {
                             drop(held);
@@ -215,16 +219,16 @@ fn admit(
     topic: &Topic,
     at: TopicIdPartition,
     batch: Option<&BatchHeader>,
-    terms: ProduceParameters,
+    params: ProduceParameters,
     transactions: &Transactions,
 ) -> Result<Admitted, AppendRejection> {
     if let Some(rejection) = transactions.rejection() {
         return Err(rejection);
     }
-    let acks = terms.acks.ok_or(ErrorCode::InvalidRequiredAcks)?;
+    let acks = params.acks.ok_or(ErrorCode::InvalidRequiredAcks)?;
     topic.target?;
     let uses_zstd = batch.is_some_and(|batch| batch.compression() == Ok(Compression::Zstd));
-    if terms.version < ZSTD_FROM && uses_zstd {
+    if params.version < ZSTD_FROM && uses_zstd {
         return Err(ErrorCode::UnsupportedCompressionType.into());
     }
     if ctx.state.metadata.load().partition(at).is_none() {
@@ -260,7 +264,7 @@ fn append_in_order(
         (outcome, _) => outcome,
     };
     if let Some(batch) = batch {
-        rejected.responded(partition, batch, outcome.as_ref().err().map(|rejection| rejection.code));
+        rejected.record_result(partition, batch, outcome.as_ref().err().map(|rejection| rejection.code));
     }
     outcome
 }
@@ -271,7 +275,7 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
         let at = append.at;
         let batch = append.batch;
         let Ok(appended) = append.outcome else { continue };
-        let committed = ctx.state.replicas.committed(at, appended.leader_epoch, appended.last_offset, deadline);
+        let committed = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
         if let Err(error) = committed.await {
             // acks=1 does not ask for `min.insync.replicas`, and the record is written.
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
@@ -280,14 +284,14 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
             let rejection = AppendRejection::from(error);
             if let Some(batch) = batch {
                 let mut rejected = ctx.produced.rejected_batches.lock();
-                rejected.responded(&topic.partition(at.partition), &batch, Some(rejection.code));
+                rejected.record_result(&topic.partition(at.partition), &batch, Some(rejection.code));
             }
             topic.appends[i].outcome = Err(rejection);
         }
     }
 }
 
-fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> PartitionProduceResponse {
+fn partition_response(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> PartitionProduceResponse {
     let index = append.at.partition;
     match append.outcome {
         Ok(appended) => PartitionProduceResponse {

@@ -47,7 +47,7 @@ pub(super) struct Validation {
 type Verdict = Result<(ValidBatch, KnownSchemas), Violation>;
 
 /// Validates a batch on the network thread, if that is possible without waiting or parsing a schema.
-pub(super) fn validate_at_once(
+pub(super) fn validate_inline(
     ctx: &Context,
     appender: &Appender,
     topic_id: TopicId,

@@ -51,7 +51,7 @@ impl Transactions {
         let may_write = |id: &&Str| ctx.is_authorized(Operation::Write, Resource::TransactionalId(id));
         let Some(id) = request.transactional_id.as_ref().filter(may_write) else {
             let message = match request.transactional_id {
-                Some(_) => Resource::TransactionalId("").rejection_message(),
+                Some(_) => Resource::TransactionalId("").denial_message(),
                 None => "a batch is part of a transaction, and the request has no transactional.id",
             };
             transactions.rejected = Some((ErrorCode::TransactionalIdAuthorizationFailed, Some(message)));
@@ -104,7 +104,7 @@ impl Transactions {
     }
 
     /// Whether the coordinator has to be asked.
-    pub fn are_unsure(&self) -> bool {
+    pub fn need_coordinator(&self) -> bool {
         self.question.is_some()
     }
 

@@ -22,10 +22,10 @@ const NONE: i32 = -1;
 const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
-const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// A new session may evict another if it has more than this many times its partitions, because larger sessions save
 /// more work.
-const LARGER: usize = 2;
+const EVICTION_SIZE_RATIO: usize = 2;
 /// The most partitions in all sessions together.
 const MAX_PARTITIONS: usize = 500_000;
 
@@ -79,7 +79,7 @@ impl Session {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// A full fetch without a session.
-    Sole,
+    Sessionless,
     /// A full fetch that creates a session.
     First { has_topic_ids: bool },
     /// An incremental fetch, whose response has only the changed partitions.
@@ -127,7 +127,8 @@ impl FetchSessions {
             let is_first = epoch == FIRST
                 && partitions.len() > 0
                 && self.all.lock().make_space(self.capacity, partitions.len(), Instant::now());
-            let kind = if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sole };
+            let kind =
+                if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sessionless };
             let session = Session { partitions, ..Session::default() };
             return Ok(Fetch { sessions: self, principal, kind, id: 0, session });
         }
@@ -222,7 +223,7 @@ impl AllSessions {
     /// session fits.
     fn make_space(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
         let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= MAX_PARTITIONS;
-        if !fits(self) && self.swept.is_none_or(|swept| now >= swept + BETWEEN_SWEEPS) {
+        if !fits(self) && self.swept.is_none_or(|swept| now >= swept + SWEEP_INTERVAL) {
             self.swept = Some(now);
             let idle = self.by_id.iter().filter(|(_, kept)| kept.session.is_some() && now > kept.used + IDLE);
             for id in idle.map(|(id, _)| *id).collect::<Vec<_>>() {
@@ -231,7 +232,7 @@ impl AllSessions {
         }
         if !fits(self)
             && let Some(&(least, id)) = self.by_size.first()
-            && partitions > least * LARGER
+            && partitions > least * EVICTION_SIZE_RATIO
             && self.partitions - least + partitions <= MAX_PARTITIONS
         {
             self.remove(id);
@@ -247,14 +248,14 @@ impl Fetch<'_> {
 
     /// Whether a later request may continue with these partitions.
     pub fn is_kept(&self) -> bool {
-        self.kind != Kind::Sole
+        self.kind != Kind::Sessionless
     }
 
     /// Keeps the partitions for the client's next request. Returns the session id for the response.
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {
-            Kind::Sole => 0,
+            Kind::Sessionless => 0,
             Kind::First { has_topic_ids } => self.sessions.add(self.principal.clone(), session, has_topic_ids),
             Kind::Next if session.partitions.len() == 0 => 0,
             Kind::Next => {

@@ -25,7 +25,7 @@ pub(crate) struct SessionPartition {
     pub partition: FetchPartition,
     /// High watermark and start of the log as the client knows them. `None` before its first response and after an
     /// error.
-    told: Option<(Offset, Offset)>,
+    sent_offsets: Option<(Offset, Offset)>,
     is_due: bool,
 }
 
@@ -106,7 +106,7 @@ impl Partitions {
     }
 
     fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> PartitionNumber {
-        let wanted = Some(SessionPartition { topic, partition, told: None, is_due: false });
+        let wanted = Some(SessionPartition { topic, partition, sent_offsets: None, is_due: false });
         let number = match self.free.pop() {
             Some(number) => {
                 self.wanted[number as usize] = wanted;
@@ -173,11 +173,11 @@ impl Partitions {
     }
 
     /// Records the offsets sent for a partition. Returns whether an incremental response has to include the partition.
-    pub fn tell(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
+    pub fn record_sent(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
-        let told = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));
-        let is_known = told.is_some() && wanted.told == told;
-        wanted.told = told;
+        let sent_offsets = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));
+        let is_known = sent_offsets.is_some() && wanted.sent_offsets == sent_offsets;
+        wanted.sent_offsets = sent_offsets;
         !is_known || result.as_ref().is_ok_and(|fetched| fetched.bytes() > 0 || fetched.diverging.is_some())
     }
 }
@@ -240,17 +240,17 @@ mod tests {
     }
 
     #[test]
-    fn clients_hear_what_is_new_to_them() {
+    fn incremental_responses_include_only_changes_and_errors() {
         let mut partitions = Partitions::new(vec![topic("a", &[(0, 0)])], VERSION);
         let at = |high_watermark| Ok(Fetched { high_watermark, ..Fetched::default() });
-        assert!(partitions.tell(0, &at(3)), "the first answer");
-        assert!(!partitions.tell(0, &at(3)));
-        assert!(partitions.tell(0, &at(4)), "another high watermark");
-        assert!(partitions.tell(0, &Err(ErrorCode::NotLeaderOrFollower)));
-        assert!(partitions.tell(0, &Err(ErrorCode::NotLeaderOrFollower)), "an error is told each time");
-        assert!(partitions.tell(0, &at(4)), "it is over");
+        assert!(partitions.record_sent(0, &at(3)), "the first answer");
+        assert!(!partitions.record_sent(0, &at(3)));
+        assert!(partitions.record_sent(0, &at(4)), "another high watermark");
+        assert!(partitions.record_sent(0, &Err(ErrorCode::NotLeaderOrFollower)));
+        assert!(partitions.record_sent(0, &Err(ErrorCode::NotLeaderOrFollower)), "an error is told each time");
+        assert!(partitions.record_sent(0, &at(4)), "it is over");
         let chunks = vec![b"records".as_slice().into()].into();
-        assert!(partitions.tell(0, &Ok(Fetched { high_watermark: 4, chunks, ..Fetched::default() })));
+        assert!(partitions.record_sent(0, &Ok(Fetched { high_watermark: 4, chunks, ..Fetched::default() })));
     }
 
     #[test]

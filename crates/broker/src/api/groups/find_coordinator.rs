@@ -45,7 +45,7 @@ pub async fn handle(
         _ if checked.iter().all(Result::is_err) => {}
         GROUP => internal_topics::create_offsets_topic(ctx).await,
         TRANSACTION if ctx.state.transactions.is_served() => internal_topics::create_transactions_topic(ctx).await,
-        TRANSACTION => internal_topics::complain_of_old_brokers(ctx).await,
+        TRANSACTION => internal_topics::warn_about_old_brokers(ctx).await,
         _ => {}
     }
     let image = ctx.state.metadata.load();
@@ -54,7 +54,7 @@ pub async fn handle(
     if version < SEVERAL_KEYS_FROM
         && let Some((_, only)) = found.next()
     {
-        return Ok(respond_one(only, version));
+        return Ok(single_response(only, version));
     }
     let coordinators = found.map(|(key, found)| coordinator(key.clone(), found)).collect();
     Ok(FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() })
@@ -69,7 +69,7 @@ fn authorize(ctx: &Context, key_type: i8, key: &str) -> Result<(), LookupError> 
     };
     match ctx.is_authorized(operation, resource) {
         true => Ok(()),
-        false => Err(reject(resource.rejection(), resource.rejection_message())),
+        false => Err(reject(resource.rejection(), resource.denial_message())),
     }
 }
 
@@ -119,7 +119,7 @@ fn coordinator(key: Str, found: Result<CoordinatorAddress, LookupError>) -> Coor
     }
 }
 
-fn respond_one(found: Result<CoordinatorAddress, LookupError>, version: i16) -> FindCoordinatorResponse {
+fn single_response(found: Result<CoordinatorAddress, LookupError>, version: i16) -> FindCoordinatorResponse {
     let Coordinator { node_id, host, port, error_code, error_message, .. } = coordinator(Str::default(), found);
     // Version 0 has no message at all.
     let error_message = error_message.filter(|_| version > 0);
@@ -137,7 +137,7 @@ mod tests {
         for version in 0..=6 {
             let rejection = || Err(reject(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available."));
             let response = if version < SEVERAL_KEYS_FROM {
-                respond_one(rejection(), version)
+                single_response(rejection(), version)
             } else {
                 let coordinators = vec![coordinator("g".into(), rejection())];
                 FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() }

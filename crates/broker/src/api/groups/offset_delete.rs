@@ -37,7 +37,7 @@ pub async fn handle(
         for topic in deleted.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
             ctx.audit(|| format!("deleted offsets of group {} for topic {}", request.group_id, topic.name));
         }
-        deleted.topics = merged(rejected, deleted.topics);
+        deleted.topics = merge(rejected, deleted.topics);
     }
     Ok(deleted)
 }
@@ -70,7 +70,7 @@ fn split(
 }
 
 /// Merges the results of rejected and deleted partitions. As in Kafka, each topic appears once.
-fn merged(
+fn merge(
     rejected: Vec<OffsetDeleteResponseTopic>,
     deleted: Vec<OffsetDeleteResponseTopic>,
 ) -> Vec<OffsetDeleteResponseTopic> {
@@ -110,7 +110,7 @@ mod tests {
         let respond = |partition_index, error_code| OffsetDeleteResponsePartition { partition_index, error_code };
         let deleted = OffsetDeleteResponseTopic { name: Str::copy_from("a"), partitions: vec![respond(0, 0)] };
         let told: Vec<_> =
-            merged(rejected, vec![deleted]).into_iter().map(|t| (t.name.to_string(), t.partitions)).collect();
+            merge(rejected, vec![deleted]).into_iter().map(|t| (t.name.to_string(), t.partitions)).collect();
         let code = missing.code();
         let expected = [("a", [respond(7, code), respond(0, 0)]), ("gone", [respond(0, code), respond(7, code)])];
         assert_eq!(told, expected.map(|(name, partitions)| (name.to_owned(), partitions.to_vec())));

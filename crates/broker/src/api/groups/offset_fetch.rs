@@ -18,7 +18,7 @@ use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on, the response has a top-level error for the whole group.
-const ERROR_ON_TOP_FROM: i16 = 2;
+const TOP_LEVEL_ERROR_FROM: i16 = 2;
 /// From this version on a request has several groups (KIP-709).
 const SEVERAL_GROUPS_FROM: i16 = 8;
 /// From this version on topics are named by id.
@@ -41,17 +41,17 @@ pub async fn handle(
         return Ok(OffsetFetchResponse { groups, ..Default::default() });
     }
     let asked = request.topics;
-    let topics = asked.as_ref().map(|topics| topics.iter().map(with_id_to_come).collect());
+    let topics = asked.as_ref().map(|topics| topics.iter().map(to_group_topic).collect());
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
     // Without the offsets topic nothing was ever committed, so "no offset" is correct.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
-    let rejected: &[_] = if may_have_offsets || version < ERROR_ON_TOP_FROM { &asked } else { &[] };
-    Ok(respond_one(rejected, fetched, version))
+    let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
+    Ok(single_response(rejected, fetched, version))
 }
 
-fn with_id_to_come(topic: &OffsetFetchRequestTopic) -> OffsetFetchRequestTopics {
+fn to_group_topic(topic: &OffsetFetchRequestTopic) -> OffsetFetchRequestTopics {
     let partition_indexes = topic.partition_indexes.clone();
     OffsetFetchRequestTopics { topic_id: Uuid::ZERO, name: topic.name.clone(), partition_indexes }
 }
@@ -144,7 +144,7 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
 /// An error of the group is repeated with each partition of `rejected`. From version 2 on Kafka reports it only at the
 /// top level, where some clients (aiokafka) do not look: while a coordinator moves, they would see "no offset", and
 /// read from the beginning or the end.
-fn respond_one(
+fn single_response(
     rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,
     version: i16,
@@ -152,7 +152,7 @@ fn respond_one(
     let error = ErrorCode::from_code(fetched.error_code);
     let topics = match error {
         ErrorCode::None => fetched.topics,
-        _ => rejected.iter().map(|topic| reject(with_id_to_come(topic), error)).collect(),
+        _ => rejected.iter().map(|topic| reject(to_group_topic(topic), error)).collect(),
     };
     let topics = topics.into_iter().map(|topic| one_topic(topic, version)).collect();
     OffsetFetchResponse { topics, error_code: error.code(), ..Default::default() }
@@ -190,14 +190,14 @@ mod tests {
     /// The offset, partition error and top-level error that a client of this version sees.
     fn seen(error: ErrorCode, offset: i64, version: i16) -> (Option<(i64, i16)>, i16) {
         let asked = vec![OffsetFetchRequestTopic { name: "t".into(), partition_indexes: vec![0] }];
-        let response = respond_one(&asked, fetched(error, offset), version);
+        let response = single_response(&asked, fetched(error, offset), version);
         response.encode(&mut Writer::new(), version).expect("every version can carry its own form");
         let partition = response.topics.first().map(|topic| &topic.partitions[0]);
         (partition.map(|partition| (partition.committed_offset, partition.error_code)), response.error_code)
     }
 
     #[test]
-    fn old_versions_say_it_in_their_own_way() {
+    fn old_versions_report_errors_per_partition() {
         let (none, loading) = (ErrorCode::None, ErrorCode::CoordinatorLoadInProgress);
         for version in 0..=7 {
             assert_eq!(seen(none, 5, version), (Some((5, 0)), 0));

@@ -22,7 +22,7 @@ impl Forwarded for AlterLinkRequest {
         TIMEOUT_MS
     }
 
-    fn responded(&self, _version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> AlterLinkResponse {
+    fn build_response(&self, _version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> AlterLinkResponse {
         let (error_code, error_message) = next(results);
         AlterLinkResponse { error_code, error_message, ..Default::default() }
     }

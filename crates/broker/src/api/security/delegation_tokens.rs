@@ -57,7 +57,7 @@ async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16
         return forward(ctx, request, version).await;
     }
     let error_code = ErrorCode::DelegationTokenRequestNotAllowed.code().into();
-    Ok(request.responded(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
+    Ok(request.build_response(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
 }
 
 /// Lists the tokens that name the caller or that the caller may describe. `owners` keeps only the tokens that name one
@@ -83,12 +83,12 @@ pub async fn describe(
     };
     let image = ctx.state.metadata().load();
     let tokens = image.tokens.iter().filter(|token| is_wanted(token) && is_visible(token));
-    let tokens = tokens.filter_map(|token| described(token, key)).collect();
+    let tokens = tokens.filter_map(|token| describe_token(token, key)).collect();
     Ok(DescribeDelegationTokenResponse { tokens, ..Default::default() })
 }
 
 /// Describes a token. Returns `None` if the token was issued under another secret key, and is therefore unusable.
-fn described(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegationToken> {
+fn describe_token(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegationToken> {
     let hmac = Some(key.hmac(&token.id)).filter(|hmac| token_digest(hmac) == token.digest)?;
     let renewer = |name: &Arc<str>| DescribedDelegationTokenRenewer {
         principal_type: USER.into(),

@@ -30,8 +30,8 @@ pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedB
 }
 
 /// Rejects renewals unless the request sets `is_renew_ack`.
-pub(super) fn check_renewals(said: &[PartitionAcknowledgements], is_renewal: bool) -> Result<(), ErrorCode> {
-    if !is_renewal && said.iter().any(|said| renews(&said.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
+pub(super) fn check_renewals(acks: &[PartitionAcknowledgements], is_renewal: bool) -> Result<(), ErrorCode> {
+    if !is_renewal && acks.iter().any(|acks| renews(&acks.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }
 
 fn renews(batches: &[AcknowledgedBatch]) -> bool {
@@ -39,40 +39,40 @@ fn renews(batches: &[AcknowledgedBatch]) -> bool {
 }
 
 /// Applies a member's acknowledgements. Each partition has its own outcome.
-pub(super) async fn note(
+pub(super) async fn apply_acknowledgements(
     ctx: &Context,
     group: &Str,
     member: &Str,
-    terms: &ShareGroupSettings,
-    said: Vec<PartitionAcknowledgements>,
+    settings: &ShareGroupSettings,
+    acks: Vec<PartitionAcknowledgements>,
 ) -> Vec<AppliedAcknowledgements> {
-    let noted = said.into_iter().map(async |PartitionAcknowledgements { topic, partition, batches }| {
+    let applied = acks.into_iter().map(async |PartitionAcknowledgements { topic, partition, batches }| {
         let outcome = match resolve(ctx, topic, partition) {
-            Ok(at) => note_one(ctx, group, member, terms, at, &batches).await,
+            Ok(at) => apply_to_partition(ctx, group, member, settings, at, &batches).await,
             Err(error) => Err(error),
         };
         AppliedAcknowledgements { topic, partition, outcome }
     });
-    join_all(noted).await
+    join_all(applied).await
 }
 
-async fn note_one(
+async fn apply_to_partition(
     ctx: &Context,
     group: &Str,
     member: &Str,
-    terms: &ShareGroupSettings,
+    settings: &ShareGroupSettings,
     at: TopicIdPartition,
     batches: &[AcknowledgedBatch],
 ) -> Result<(Arc<Driver>, u64), ErrorCode> {
-    if !terms.allows_renewal && renews(batches) {
+    if !settings.allows_renewal && renews(batches) {
         return Err(ErrorCode::InvalidRecordState);
     }
-    let driver = ctx.state.share.partition(group, at, terms).await?;
-    let (noted, change) = driver.change(|machine, now| {
-        machine.expire(now, &terms.limits);
-        machine.acknowledge(now, &terms.limits, member, batches)
+    let driver = ctx.state.share.partition(group, at, settings).await?;
+    let (applied, change) = driver.change(|machine, now| {
+        machine.expire(now, &settings.limits);
+        machine.acknowledge(now, &settings.limits, member, batches)
     });
-    noted?;
+    applied?;
     ctx.state.share.acknowledged().count(batches);
     Ok((driver, change))
 }

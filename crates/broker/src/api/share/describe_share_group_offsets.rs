@@ -114,7 +114,7 @@ async fn describe_one(
 async fn latest(ctx: &Context, name: &Str, at: TopicIdPartition) -> Option<Offset> {
     let leader = ctx.state.metadata.load().partition(at)?.leader?;
     if leader == ctx.state.config.node_id {
-        let listed = ctx.state.replicas.listed(at, LATEST, Isolation::ReadUncommitted, None).await;
+        let listed = ctx.state.replicas.await_list_offset(at, LATEST, Isolation::ReadUncommitted, None).await;
         return listed.ok().map(|listed| listed.offset);
     }
     let partition = ListOffsetsPartition { partition_index: at.partition, timestamp: LATEST, ..Default::default() };

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::share_acknowledge::{
 };
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, apply_acknowledgements, batch, check_renewals};
 use super::check_member;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::{CloseReason, Context};
@@ -38,27 +38,27 @@ async fn acknowledge(
     member: &Str,
     request: ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
-    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
-    let said = read(request.topics)?;
-    check_renewals(&said, request.is_renew_ack)?;
+    let settings = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let acks = read(request.topics)?;
+    check_renewals(&acks, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
     if epoch == FIRST {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }
-    ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
-    let noted = note(ctx, group, member, &terms, said).await;
+    ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, settings.limits)?;
+    let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);
     }
-    let outcomes = join_all(noted.iter().map(|noted| noted.stored())).await;
+    let outcomes = join_all(applied.iter().map(|applied| applied.stored())).await;
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, true);
     let mut responses: Vec<ShareAcknowledgeTopicResponse> = Vec::new();
-    for (noted, error) in noted.iter().zip(outcomes) {
-        let at = TopicIdPartition { topic_id: TopicId(noted.topic), partition: noted.partition };
+    for (applied, error) in applied.iter().zip(outcomes) {
+        let at = TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition };
         let leader = Some(at).filter(|_| error == ErrorCode::NotLeaderOrFollower).and_then(|at| hints.leader_of(at));
         let data = PartitionData {
-            partition_index: noted.partition,
+            partition_index: applied.partition,
             error_code: error.code(),
             current_leader: leader.map_or_else(LeaderIdAndEpoch::default, |(leader, epoch)| LeaderIdAndEpoch {
                 leader_id: leader.0,
@@ -66,14 +66,14 @@ async fn acknowledge(
             }),
             ..Default::default()
         };
-        match responses.last_mut().filter(|last| last.topic_id == noted.topic) {
+        match responses.last_mut().filter(|last| last.topic_id == applied.topic) {
             Some(last) => last.partitions.push(data),
-            None => responses.push(ShareAcknowledgeTopicResponse { topic_id: noted.topic, partitions: vec![data] }),
+            None => responses.push(ShareAcknowledgeTopicResponse { topic_id: applied.topic, partitions: vec![data] }),
         }
     }
     let endpoints = hints.endpoints();
     Ok(ShareAcknowledgeResponse {
-        acquisition_lock_timeout_ms: i32::try_from(terms.limits.lock.as_millis()).unwrap_or(i32::MAX),
+        acquisition_lock_timeout_ms: i32::try_from(settings.limits.lock.as_millis()).unwrap_or(i32::MAX),
         responses,
         node_endpoints: endpoints
             .map(|e| NodeEndpoint { node_id: e.node.0, host: e.host, port: e.port, rack: e.rack })
@@ -87,14 +87,14 @@ fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<PartitionAcknowledgements>,
         let id = topic.topic_id;
         topic.partitions.into_iter().map(move |partition| (id, partition))
     });
-    let said = partitions.map(|(topic, asked)| {
+    let acks = partitions.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
-        let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
+        let batches = batches.map(|acks| batch(acks.first_offset, acks.last_offset, &acks.acknowledge_types));
         Ok(PartitionAcknowledgements {
             topic,
             partition: asked.partition_index,
             batches: batches.collect::<Result<_, ErrorCode>>()?,
         })
     });
-    said.collect()
+    acks.collect()
 }

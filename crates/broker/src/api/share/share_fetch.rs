@@ -16,7 +16,7 @@ use raftsman_protocol::{Records, Str};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, apply_acknowledgements, batch, check_renewals};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::fetch_memory::await_memory;
@@ -71,22 +71,23 @@ async fn fetch(
     quota_bytes: Option<usize>,
     memory: &mut Reservation,
 ) -> Result<ShareFetchResponse, ErrorCode> {
-    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
-    let said = said(request)?;
-    check_renewals(&said, request.is_renew_ack)?;
+    let settings = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let acks = acks(request)?;
+    check_renewals(&acks, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
     let asks_for_records =
         request.max_wait_ms != 0 || request.min_bytes != 0 || request.max_bytes != 0 || request.max_records != 0;
-    if request.is_renew_ack && asks_for_records || epoch == FIRST && !said.is_empty() {
+    if request.is_renew_ack && asks_for_records || epoch == FIRST && !acks.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
     if epoch == FIRST {
         // Acknowledgements are stored in the share state topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
-    let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
+    let session =
+        ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, settings.limits)?;
     let (named, mut results) = named_partitions(ctx, request);
-    let noted = note(ctx, group, member, &terms, said).await;
+    let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);
     } else {
@@ -94,15 +95,15 @@ async fn fetch(
         partitions.remove(&forgotten_partitions(request));
         let added: Vec<TopicIdPartition> = named.into_iter().filter(|at| partitions.add(*at)).collect();
         if !request.is_renew_ack {
-            let wait = if noted.is_empty() { request.max_wait_ms.max(0).unsigned_abs() } else { 0 };
+            let wait = if applied.is_empty() { request.max_wait_ms.max(0).unsigned_abs() } else { 0 };
             let deadline = Instant::now() + Duration::from_millis(wait.into());
-            let failed = load(ctx, group, &terms, &added).await;
+            let failed = load(ctx, group, &settings, &added).await;
             let mut fetch = Fetch {
                 ctx,
                 group,
                 member,
                 request,
-                terms: &terms,
+                settings: &settings,
                 partitions: &mut partitions,
                 memory,
                 results,
@@ -118,28 +119,29 @@ async fn fetch(
             }
         }
     }
-    let outcomes = join_all(noted.iter().map(|noted| noted.stored())).await;
+    let outcomes = join_all(applied.iter().map(|applied| applied.stored())).await;
     let mut acknowledged: BTreeMap<TopicIdPartition, ErrorCode> = BTreeMap::new();
-    for (noted, outcome) in noted.iter().zip(outcomes) {
-        acknowledged.insert(TopicIdPartition { topic_id: TopicId(noted.topic), partition: noted.partition }, outcome);
+    for (applied, outcome) in applied.iter().zip(outcomes) {
+        acknowledged
+            .insert(TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition }, outcome);
     }
-    Ok(respond(ctx, &terms, results, &acknowledged))
+    Ok(build_response(ctx, &settings, results, &acknowledged))
 }
 
-fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
+fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions =
         request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
     let with_any = partitions.filter(|(_, asked)| !asked.acknowledgement_batches.is_empty());
-    let said = with_any.map(|(topic, asked)| {
+    let acks = with_any.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
-        let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
+        let batches = batches.map(|acks| batch(acks.first_offset, acks.last_offset, &acks.acknowledge_types));
         Ok(PartitionAcknowledgements {
             topic,
             partition: asked.partition_index,
             batches: batches.collect::<Result<_, ErrorCode>>()?,
         })
     });
-    said.collect()
+    acks.collect()
 }
 
 /// Splits the requested partitions into those that the member may read, and errors for the rest.
@@ -174,11 +176,11 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
 async fn load(
     ctx: &Context,
     group: &Str,
-    terms: &ShareGroupSettings,
+    settings: &ShareGroupSettings,
     partitions: &[TopicIdPartition],
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
     let each = stream::iter(partitions.to_vec())
-        .map(|at| async move { ctx.state.share.partition(group, at, terms).await.err().map(|error| (at, error)) });
+        .map(|at| async move { ctx.state.share.partition(group, at, settings).await.err().map(|error| (at, error)) });
     let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
     failed.into_iter().flatten().collect()
 }
@@ -189,7 +191,7 @@ struct Fetch<'a> {
     group: &'a Str,
     member: &'a Str,
     request: &'a ShareFetchRequest,
-    terms: &'a ShareGroupSettings,
+    settings: &'a ShareGroupSettings,
     partitions: &'a mut SessionPartitions,
     memory: &'a mut Reservation,
     results: FetchResults,
@@ -200,7 +202,7 @@ struct Fetch<'a> {
 impl Fetch<'_> {
     /// Reads until there are records or errors to return, or the deadline has passed.
     async fn read_until(&mut self, deadline: Instant, quota_bytes: usize) {
-        self.partitions.use_terms(self.terms, &self.ctx.state.metadata.load().acls);
+        self.partitions.use_terms(self.settings, &self.ctx.state.metadata.load().acls);
         loop {
             self.partitions.collect_due(Instant::now());
             let (bytes, is_full) = self.read_due(quota_bytes).await;
@@ -269,14 +271,14 @@ impl Fetch<'_> {
         // The permission may have been revoked since the partition was added to the session.
         resolve(self.ctx, at.topic_id.0, at.partition)?;
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let wish = AcquireRequest {
+        let acquire = AcquireRequest {
             member: self.member,
             records_max,
             is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
-        let driver = self.ctx.state.share.partition(self.group, at, self.terms).await?;
-        driver.fetch(self.terms, wish, (max_bytes, at_least_one), news, self.memory).await
+        let driver = self.ctx.state.share.partition(self.group, at, self.settings).await?;
+        driver.fetch(self.settings, acquire, (max_bytes, at_least_one), news, self.memory).await
     }
 }
 
@@ -308,9 +310,9 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     }
 }
 
-fn respond(
+fn build_response(
     ctx: &Context,
-    terms: &ShareGroupSettings,
+    settings: &ShareGroupSettings,
     mut results: FetchResults,
     acknowledged: &BTreeMap<TopicIdPartition, ErrorCode>,
 ) -> ShareFetchResponse {
@@ -346,7 +348,7 @@ fn respond(
     }
     let endpoints = hints.endpoints();
     ShareFetchResponse {
-        acquisition_lock_timeout_ms: i32::try_from(terms.limits.lock.as_millis()).unwrap_or(i32::MAX),
+        acquisition_lock_timeout_ms: i32::try_from(settings.limits.lock.as_millis()).unwrap_or(i32::MAX),
         responses,
         node_endpoints: endpoints
             .map(|e| NodeEndpoint { node_id: e.node.0, host: e.host, port: e.port, rack: e.rack })
@@ -364,7 +366,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_only_hear_of_errors_that_they_survive() {
+    fn share_consumers_get_only_errors_that_they_know() {
         assert_eq!(known_error(ErrorCode::CoordinatorNotAvailable), None);
         assert_eq!(known_error(ErrorCode::NotLeaderOrFollower), Some(ErrorCode::NotLeaderOrFollower));
         assert_eq!(known_error(ErrorCode::OffsetOutOfRange), Some(ErrorCode::UnknownServerError));

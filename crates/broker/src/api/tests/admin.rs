@@ -71,7 +71,7 @@ async fn a_setting_for_tests_is_described_where_it_is_set() {
 }
 
 #[tokio::test]
-async fn no_names_are_all_and_each_setting_says_what_it_is_for() {
+async fn describe_configs_without_names_returns_all_with_documentation() {
     let mut sole = SoleBroker::new(&[("min.cleanable.dirty.ratio", "1"), ("cleanup.policy", "compact , delete")]);
     sole.set_cluster(&[("log.preallocate", "TRUE"), ("a.plugins.own", "hunter2")]);
     for (kind, name) in [(TOPIC, "orders"), (BROKER, "1")] {

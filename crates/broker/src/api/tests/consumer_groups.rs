@@ -51,7 +51,7 @@ async fn offers_heartbeats(sole: &SoleBroker) -> bool {
 }
 
 #[tokio::test]
-async fn they_are_offered_once_finalized_and_known_to_every_broker() {
+async fn consumer_groups_are_offered_once_finalized_and_known_to_every_broker() {
     let mut sole = coordinator();
     assert!(offers_heartbeats(&sole).await);
     let joined = join(&sole).await;

@@ -21,7 +21,7 @@ fn request(topics: &[(&str, &[(i32, i64)])]) -> DeleteRecordsRequest {
 }
 
 #[tokio::test]
-async fn records_go_and_the_low_watermark_is_told() {
+async fn delete_records_returns_the_low_watermark() {
     let sole = SoleBroker::new(&[]);
     sole.produce(batch(Compression::None, &["a", "b", "c"]), 9).await;
     sole.committed().await;

@@ -43,7 +43,7 @@ fn metadata() -> MetadataRequest {
 
 /// A client that is told of a deletion looks at the metadata next, and must not find the topic there.
 #[tokio::test]
-async fn who_waits_on_a_topic_hears_that_it_is_deleted_once_metadata_says_so() {
+async fn waiting_requests_fail_once_the_topic_deletion_is_published() {
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     let (broker, unknown) = (&sole.broker, ErrorCode::UnknownTopicOrPartition.code());

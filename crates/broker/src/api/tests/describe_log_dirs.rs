@@ -41,7 +41,7 @@ async fn every_version_tells_of_the_directory_and_its_replicas() {
 }
 
 #[tokio::test]
-async fn a_directory_that_holds_nothing_of_what_is_asked_for_is_told_of_too() {
+async fn a_directory_without_requested_replicas_is_listed() {
     let sole = SoleBroker::new(&[]);
     assert_eq!(describe(&sole, Some(&[("orders", 0)]), 5).await.topics.len(), 1);
     for asked in [&[("orders", 1)][..], &[("gone", 0)], &[]] {

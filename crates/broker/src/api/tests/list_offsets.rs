@@ -12,7 +12,7 @@ const LATEST: i64 = -1;
 
 /// An acks=1 response does not wait for the flush, but the high watermark does.
 #[tokio::test]
-async fn who_has_written_a_record_finds_it_at_once() {
+async fn list_offsets_includes_a_record_just_written_with_acks_1() {
     let sole = SoleBroker::new(&[]);
     let first = now_ms();
     let mut in_time = 0;

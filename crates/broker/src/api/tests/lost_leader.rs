@@ -64,7 +64,7 @@ async fn a_refresh_waits_for_the_successor_of_a_lost_leader() {
 }
 
 #[tokio::test]
-async fn a_refresh_gets_a_response_though_nobody_succeeds() {
+async fn a_refresh_gets_a_response_even_without_a_new_leader() {
     let broker = broker_with_client_of_age(OLD_CONNECTION);
     broker.state.controller.report_unreachable(BrokerId(2));
     assert_eq!(leader_of_partition_1(&broker).await.0, 2, "nobody else has been elected");
@@ -74,8 +74,8 @@ async fn a_refresh_gets_a_response_though_nobody_succeeds() {
 async fn a_new_client_gets_a_response_at_once() {
     let broker = broker_with_client_of_age(Duration::ZERO);
     broker.state.controller.report_unreachable(BrokerId(2));
-    let responded = leader_of_partition_1(&broker).now_or_never().expect("no waiting");
-    assert_eq!(responded.0, 2);
+    let returned = leader_of_partition_1(&broker).now_or_never().expect("no waiting");
+    assert_eq!(returned.0, 2);
 }
 
 #[tokio::test]

@@ -145,7 +145,7 @@ async fn a_leader_that_may_have_been_replaced_is_not_shown() {
         (ErrorCode::from_code(first.error_code), first.leader_id)
     };
     assert_eq!(leader().await, (ErrorCode::None, 1));
-    sole.broker.state.replicas.deposed();
+    sole.broker.state.replicas.on_deposed();
     assert_eq!(leader().await, (ErrorCode::LeaderNotAvailable, -1));
 }
 

@@ -32,7 +32,7 @@ async fn register(sole: &SoleBroker, id: i32) {
     let replicas = &sole.broker.state.replicas;
     let at = replicas.append(SCHEMAS, records.build(0, LeaderEpoch::NONE), Acks::All, AppendOrigin::Client).unwrap();
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
-    replicas.committed(SCHEMAS, at.leader_epoch, at.last_offset, deadline).await.unwrap();
+    replicas.await_commit(SCHEMAS, at.leader_epoch, at.last_offset, deadline).await.unwrap();
 }
 
 /// Sends batches of one idempotent producer without waiting for responses in between.

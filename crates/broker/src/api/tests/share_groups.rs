@@ -111,12 +111,18 @@ async fn a_member_acquires_nothing_until_the_response_budget_has_space() {
         drop(unread);
         let deliveries = if free == 0 { 1 } else { 2 };
         assert_eq!(acquired(waiting.await), [(3, 3, deliveries)]);
-        assert_eq!(say(&sole, member, 1, 3, &[RELEASE]).await, ErrorCode::None);
+        assert_eq!(acknowledge(&sole, member, 1, 3, &[RELEASE]).await, ErrorCode::None);
     }
 }
 
 /// Acknowledges the records from an offset on. Returns the partition's error.
-async fn say(sole: &SoleBroker, member: &'static str, epoch: i32, first_offset: i64, kinds: &[i8]) -> ErrorCode {
+async fn acknowledge(
+    sole: &SoleBroker,
+    member: &'static str,
+    epoch: i32,
+    first_offset: i64,
+    kinds: &[i8],
+) -> ErrorCode {
     let last_offset = first_offset + kinds.len() as i64 - 1;
     let batch = AcknowledgementBatch { first_offset, last_offset, acknowledge_types: kinds.to_vec() };
     let partitions = vec![AcknowledgePartition { partition_index: 0, acknowledgement_batches: vec![batch] }];
@@ -133,14 +139,14 @@ async fn say(sole: &SoleBroker, member: &'static str, epoch: i32, first_offset: 
 }
 
 #[tokio::test]
-async fn members_hold_different_records_and_what_they_say_lasts() {
+async fn members_acquire_different_records_and_acknowledgements_are_durable() {
     let mut sole = leader().await;
     let joined = join(&sole, "m1", "orders").await;
     assert_eq!((joined.error_code, joined.assignment.unwrap().topic_partitions[0].topic_id), (0, AT.topic_id.0));
     assert_eq!(acquired(fetch(&sole, "m1", 0).await), [(0, 2, 1)]);
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), []);
-    assert_eq!(say(&sole, "m2", 1, 0, &[ACCEPT]).await, ErrorCode::InvalidRecordState);
-    assert_eq!(say(&sole, "m1", 1, 0, &[ACCEPT, RELEASE, REJECT]).await, ErrorCode::None);
+    assert_eq!(acknowledge(&sole, "m2", 1, 0, &[ACCEPT]).await, ErrorCode::InvalidRecordState);
+    assert_eq!(acknowledge(&sole, "m1", 1, 0, &[ACCEPT, RELEASE, REJECT]).await, ErrorCode::None);
     assert_eq!(acquired(fetch(&sole, "m2", 2).await), [(1, 1, 2)]);
     assert_eq!(fetch(&sole, "m2", 7).await.error_code, ErrorCode::InvalidShareSessionEpoch.code());
     let counted: Vec<_> = sole.broker.state.share.acknowledged().by_kind().collect();
@@ -154,7 +160,7 @@ async fn members_hold_different_records_and_what_they_say_lasts() {
     sole.broker.reconnect(Instant::now());
     assert_eq!(fetch(&sole, "m1", 1).await.error_code, ErrorCode::ShareSessionNotFound.code());
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 1, 3)]);
-    assert_eq!(say(&sole, "m2", 1, 1, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(acknowledge(&sole, "m2", 1, 1, &[ACCEPT]).await, ErrorCode::None);
 
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None }];
     let described = sole.broker.ask(&DescribeShareGroupOffsetsRequest { groups }, 1).await.unwrap().groups.remove(0);
@@ -191,8 +197,8 @@ async fn partitions_with_large_records_take_turns_and_little_is_read_in_vain() {
     for epoch in 0..8 {
         let topics = std::mem::take(&mut topics);
         let request = ShareFetchRequest { max_bytes: 100_000, topics, ..fetch_request(GROUP, "m1", epoch, Uuid::ZERO) };
-        let responded = sole.broker.ask(&request, 2).await.unwrap().responses;
-        let with_records = responded.iter().filter(|topic| !topic.partitions[0].acquired_records.is_empty());
+        let returned = sole.broker.ask(&request, 2).await.unwrap().responses;
+        let with_records = returned.iter().filter(|topic| !topic.partitions[0].acquired_records.is_empty());
         served.extend(with_records.map(|topic| topic.topic_id.0[0]));
     }
     assert_eq!(served, [10, 11, 12, 13, 10, 11, 12, 13]);
@@ -252,9 +258,9 @@ async fn a_waiting_member_is_only_woken_for_records_that_it_can_get() {
     });
     let counts = || wake_ups.each_ref().map(|count| count.0.load(Ordering::Relaxed));
 
-    assert_eq!(say(&sole, "m1", 1, 0, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(acknowledge(&sole, "m1", 1, 0, &[ACCEPT]).await, ErrorCode::None);
     assert_eq!(counts(), [0, 0]);
-    assert_eq!(say(&sole, "m1", 2, 1, &[RELEASE]).await, ErrorCode::None);
+    assert_eq!(acknowledge(&sole, "m1", 2, 1, &[RELEASE]).await, ErrorCode::None);
     assert_eq!(counts(), [1, 0]);
     assert_eq!(acquired(same.await.unwrap()), [(1, 1, 2)]);
     sole.produce(batch(Compression::None, &["d"]), 9).await;

@@ -49,7 +49,7 @@ impl SoleBroker {
         let broker = TestBroker::new(MetadataImage::default(), config);
         let mut sole = SoleBroker { broker, image };
         sole.publish();
-        sole.broker.state.replicas.registered(BrokerEpoch(1));
+        sole.broker.state.replicas.on_registered(BrokerEpoch(1));
         // The topic is added after the registration: an earlier one would have to be on the
         // broker's disk.
         sole.image.topic_ids.insert(topic.name.clone(), topic.id);

@@ -14,7 +14,7 @@ fn named(topics: &[&str]) -> MetadataRequest {
 }
 
 #[tokio::test]
-async fn before_it_is_in_its_cluster_a_broker_says_nothing_final() {
+async fn a_broker_returns_only_retriable_errors_before_it_joins() {
     let broker = TestBroker::not_admitted(MetadataImage::default(), BrokerConfig::default());
     let versions = broker.ask(&ApiVersionsRequest::default(), 0).await.unwrap();
     assert!(!versions.api_keys.is_empty());

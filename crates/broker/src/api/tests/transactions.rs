@@ -61,7 +61,7 @@ async fn transactions_wait_until_every_broker_can_take_part() {
 }
 
 #[tokio::test]
-async fn what_no_coordinator_need_be_asked() {
+async fn invalid_requests_are_rejected_without_the_coordinator() {
     let sole = coordinator();
     let ask = async |request: InitProducerIdRequest| sole.broker.ask(&request, 4).await.unwrap().error_code;
     let good = InitProducerIdRequest { transactional_id: Some(ID.into()), ..Default::default() };

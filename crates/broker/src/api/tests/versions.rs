@@ -17,7 +17,7 @@ fn request() -> ApiVersionsRequest {
 }
 
 #[tokio::test]
-async fn the_table_is_the_registry() {
+async fn api_versions_matches_the_registry() {
     let broker = TestBroker::of_cluster();
     for version in 0..=5 {
         let response = broker.ask(&request(), version).await.unwrap();

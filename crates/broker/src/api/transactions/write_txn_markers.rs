@@ -26,7 +26,7 @@ pub async fn handle(
     // A denial is logged for Alter, the administrators' permission, because brokers already have ClusterAction.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
-    let markers: Vec<Marker> = request.markers.into_iter().map(decoded).collect();
+    let markers: Vec<Marker> = request.markers.into_iter().map(decode_marker).collect();
     let outcomes = match is_authorized {
         // All markers are appended before any commit is awaited.
         true => join_all(markers.iter().map(|marker| ctx.state.markers.write_here(marker))).await,
@@ -39,7 +39,7 @@ pub async fn handle(
     Ok(WriteTxnMarkersResponse { markers: results.collect() })
 }
 
-fn decoded(marker: WritableTxnMarker) -> Marker {
+fn decode_marker(marker: WritableTxnMarker) -> Marker {
     let ids = marker.topics.iter().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
     let topic_ids = TopicIds(ids.filter(|(_, id)| *id != TopicId::ZERO).collect());
     let partitions = marker.topics.into_iter().flat_map(|topic| {

@@ -54,7 +54,7 @@ struct Inner {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Repeat {
     /// A retry is safe, because epochs or the incarnation id make the request idempotent.
-    Harmless,
+    Idempotent,
     /// A retry could apply the request twice.
     Never,
     /// Like `Never`, for a request forwarded from a client, whose outcome the broker cannot determine later.
@@ -64,7 +64,7 @@ enum Repeat {
 /// The result of a forwarded request.
 #[derive(Debug)]
 pub(crate) enum ForwardOutcome {
-    HandlerResponse(ForwardReply),
+    Response(ForwardReply),
     /// A controller of an earlier version responded.
     Released(AdministerReply),
     /// The active controller has an earlier version without this request.
@@ -114,7 +114,7 @@ impl ControllerClient {
     /// # Errors
     /// [`ControllerError`] if no active controller responded within five seconds.
     pub async fn register(&self, request: RegisterBrokerRequest) -> Result<RegisterBrokerReply, ControllerError> {
-        self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {
+        self.call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| {
             let request = request.clone();
             async move { rpc.register_broker(request).await }
         })
@@ -152,7 +152,7 @@ impl ControllerClient {
     pub(crate) async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
         let request = ReportRemovalsRequest { sender: Some(self.sender()), ..request };
         let reply = self
-            .call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {
+            .call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| {
                 let request = request.clone();
                 async move { rpc.report_removals(request).await }
             })
@@ -167,7 +167,7 @@ impl ControllerClient {
         timeout: Duration,
     ) -> Result<(), ControllerError> {
         let reply = self
-            .call(timeout, Repeat::Harmless, move |mut rpc| {
+            .call(timeout, Repeat::Idempotent, move |mut rpc| {
                 let request = request.clone();
                 async move { rpc.assign_directories(request).await }
             })
@@ -182,7 +182,7 @@ impl ControllerClient {
     pub async fn allocate_producer_ids(&self) -> Result<Range<i64>, ControllerError> {
         let request = AllocateProducerIdsRequest { sender: Some(self.sender()) };
         let reply = self
-            .call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {
+            .call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| {
                 let request = request.clone();
                 async move { rpc.allocate_producer_ids(request).await }
             })
@@ -196,7 +196,7 @@ impl ControllerClient {
     /// # Errors
     /// [`ControllerError`] if no active controller responded within five seconds.
     pub async fn describe_quorum(&self) -> Result<DescribeQuorumReply, ControllerError> {
-        self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
+        self.call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| async move {
             let reply = rpc.describe_quorum(DescribeQuorumRequest {}).await?;
             // Inactive controllers respond too, but do not know the members' progress.
             let quorum = reply.get_ref();
@@ -211,7 +211,7 @@ impl ControllerClient {
     /// # Errors
     /// [`ControllerError`] if no controller responded within five seconds.
     pub(crate) async fn describe_quorum_as_known(&self) -> Result<DescribeQuorumReply, ControllerError> {
-        self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
+        self.call(REQUEST_TIMEOUT, Repeat::Idempotent, move |mut rpc| async move {
             rpc.describe_quorum(DescribeQuorumRequest {}).await
         })
         .await
@@ -225,7 +225,7 @@ impl ControllerClient {
     ) -> Result<Option<CheckDeletionReply>, ControllerError> {
         let sender = Some(self.sender());
         let suspensions = suspensions_to_pb(&suspensions);
-        self.call(timeout, Repeat::Harmless, move |mut rpc| {
+        self.call(timeout, Repeat::Idempotent, move |mut rpc| {
             let wall_time_ms = WallTime::from(SystemTime::now()).0;
             let request =
                 CheckDeletionRequest { sender: sender.clone(), wall_time_ms, suspensions: suspensions.clone() };
@@ -255,7 +255,7 @@ impl ControllerClient {
         let request = ReportUnreachableRequest { sender: Some(self.sender()), unreachable_broker: peer.0 };
         let client = self.clone();
         self.inner.runtime.spawn(boxed(async move {
-            let reported = client.call(REPORT_TIMEOUT, Repeat::Harmless, move |mut rpc| {
+            let reported = client.call(REPORT_TIMEOUT, Repeat::Idempotent, move |mut rpc| {
                 let request = request.clone();
                 async move { rpc.report_unreachable(request).await }
             });
@@ -290,7 +290,7 @@ impl ControllerClient {
             let released = released.clone();
             async move {
                 match rpc.forward(request).await {
-                    Ok(reply) => Ok(reply.map(ForwardOutcome::HandlerResponse)),
+                    Ok(reply) => Ok(reply.map(ForwardOutcome::Response)),
                     // A controller that does not know the method has done nothing.
                     Err(status) if status.code() == Code::Unimplemented => {
                         let reply = rpc.administer(released).await?;
@@ -345,13 +345,16 @@ where
             Ok(channel) => {
                 let rpc = Rpc::new(channel).max_decoding_message_size(max_reply_bytes());
                 // A request that must not be repeated gets all the remaining time.
-                let until =
-                    if repeat == Repeat::Harmless { deadline.min(Instant::now() + ATTEMPT_TIMEOUT) } else { deadline };
+                let until = if repeat == Repeat::Idempotent {
+                    deadline.min(Instant::now() + ATTEMPT_TIMEOUT)
+                } else {
+                    deadline
+                };
                 tokio::select! {
                     biased;
                     outcome = tokio::time::timeout_at(until, attempt(rpc)) => match outcome {
                         Ok(Ok(reply)) => {
-                            controllers.responded(&address);
+                            controllers.on_response(&address);
                             return Ok(reply.into_inner());
                         }
                         Ok(Err(status)) => classify(&address, &status),
@@ -363,9 +366,9 @@ where
                 }
             }
         };
-        controllers.failed(purpose, &address, &error, &mut search);
+        controllers.on_failure(purpose, &address, &error, &mut search);
         match &error {
-            AttemptError::Unknown(why) if repeat != Repeat::Harmless => {
+            AttemptError::Unknown(why) if repeat != Repeat::Idempotent => {
                 return Err(ControllerError::Unknown(why.clone()));
             }
             AttemptError::Unknown(_) => sent_without_response = true,

@@ -40,7 +40,7 @@ impl UnreportedDirectories {
     }
 
     /// Removes the reported replicas, except those that have since moved or whose directory has since failed.
-    fn said(&self, batch: &BTreeMap<TopicIdPartition, DirectoryId>, failed_since: &BTreeSet<DirectoryId>) {
+    fn remove_reported(&self, batch: &BTreeMap<TopicIdPartition, DirectoryId>, failed_since: &BTreeSet<DirectoryId>) {
         let mut waiting = self.waiting.lock();
         waiting.retain(|at, directory| batch.get(at) != Some(directory) || failed_since.contains(directory));
     }
@@ -60,7 +60,7 @@ impl ControllerClient {
             match self.assign_directories(request(self.sender(), &batch, &failed), TIMEOUT).await {
                 Ok(()) => {
                     let now = self.broker_status().offline_directories();
-                    unknown.said(&batch, &now.difference(&failed).copied().collect());
+                    unknown.remove_reported(&batch, &now.difference(&failed).copied().collect());
                 }
                 Err(error) => {
                     tracing::debug!(
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_metadata_has_wrong_is_said_once() {
+    fn a_wrong_directory_assignment_is_reported_once() {
         let unknown = UnreportedDirectories::default();
         unknown.note(at(0), directory(1), directory(1));
         unknown.note(at(1), directory(1), DirectoryId::ZERO);
@@ -115,14 +115,14 @@ mod tests {
         assert_eq!(batch, BTreeMap::from([(at(1), directory(1)), (at(2), directory(2))]));
         // While the report is under way, one replica moves and the other one's directory fails.
         unknown.note(at(1), directory(3), DirectoryId::ZERO);
-        unknown.said(&batch, &BTreeSet::from([directory(2)]));
+        unknown.remove_reported(&batch, &BTreeSet::from([directory(2)]));
         assert_eq!(unknown.batch(), BTreeMap::from([(at(1), directory(3)), (at(2), directory(2))]));
-        unknown.said(&unknown.batch(), &BTreeSet::new());
+        unknown.remove_reported(&unknown.batch(), &BTreeSet::new());
         assert!(unknown.batch().is_empty());
     }
 
     #[test]
-    fn failed_directories_are_said_as_such() {
+    fn assignments_mark_failed_directories() {
         let batch = BTreeMap::from([(at(0), directory(1)), (at(1), directory(2)), (at(2), directory(1))]);
         let request = request(pb::Sender::default(), &batch, &BTreeSet::from([directory(2)]));
         let said: Vec<(usize, bool)> = request.assignments.iter().map(|a| (a.partitions.len(), a.failed)).collect();

@@ -48,7 +48,7 @@ impl ControllerLink for ControllerClient {
         self.broker_status().directory_offline(directory);
     }
 
-    fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
+    fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         self.unreported_directories().note(at, actual, recorded);
     }
 }

@@ -149,7 +149,7 @@ impl Controllers {
     }
 
     /// Records that this controller responded as the active one.
-    pub(crate) fn responded(&self, address: &str) {
+    pub(crate) fn on_response(&self, address: &str) {
         self.failures.lock().remove(address);
         self.active.send_if_modified(|active| {
             let is_new = active.as_deref() != Some(address);
@@ -175,7 +175,7 @@ impl Controllers {
     }
 
     /// Records the version of the metadata that the active controller has.
-    pub(crate) fn has_committed(&self, version: u64) {
+    pub(crate) fn record_committed_version(&self, version: u64) {
         self.committed.send_if_modified(|known| std::mem::replace(known, version) != version);
     }
 
@@ -195,7 +195,7 @@ impl Controllers {
 
     /// Records a failed attempt and forgets the controller as the active one. The search then
     /// follows the hint, if there is one.
-    pub(crate) fn failed(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
+    pub(crate) fn on_failure(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
         // A forwarding connection is slow to detect a dead controller, so it is kept only for the active controller.
         self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));

@@ -20,7 +20,7 @@ pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
 /// Forwards a request and returns the metadata version of the response.
 async fn forward(client: &ControllerClient, timeout: Duration) -> Result<u64, ControllerError> {
     match client.forward(ForwardRequest::default(), None, timeout).await? {
-        ForwardOutcome::HandlerResponse(reply) => Ok(reply.version),
+        ForwardOutcome::Response(reply) => Ok(reply.version),
         other => panic!("not the answer of a controller of this version: {other:?}"),
     }
 }
@@ -56,7 +56,7 @@ async fn the_search_goes_on_until_somebody_is_active() {
 }
 
 #[tokio::test]
-async fn what_reached_nobody_is_a_definite_no() {
+async fn an_unsent_request_is_a_definite_failure() {
     let rejected = {
         let gone = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         (gone.ip().to_string(), gone.port())
@@ -95,7 +95,7 @@ async fn a_forwarded_request_stops_waiting_when_another_controller_is_active() {
     let client = client(vec![silent.endpoint(), successor.endpoint()]);
     let (outcome, ()) = tokio::join!(forward(&client, LONG), async {
         silent.until(|script| script.forwards == 1).await;
-        client.controllers().responded(&successor.address.to_string());
+        client.controllers().on_response(&successor.address.to_string());
     });
     assert!(matches!(&outcome, Err(ControllerError::Unknown(why)) if why.contains("become active")), "{outcome:?}");
     assert_eq!(successor.script(|script| script.forwards), 0);

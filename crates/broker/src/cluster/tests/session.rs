@@ -37,17 +37,17 @@ struct Epochs {
 }
 
 impl SessionObserver for Epochs {
-    fn registered(&self, epoch: BrokerEpoch) {
+    fn on_registered(&self, epoch: BrokerEpoch) {
         self.seen.lock().push(epoch);
         *self.missing.lock() = MissingReplicas::default();
     }
 
-    fn controller_heard(&self, sent: std::time::Instant, _response: &HeartbeatOutcome) {
+    fn on_controller_response(&self, sent: std::time::Instant, _response: &HeartbeatOutcome) {
         assert!(sent <= std::time::Instant::now());
         self.responses.send_modify(|responses| *responses += 1);
     }
 
-    fn deposed(&self) {
+    fn on_deposed(&self) {
         self.deposed.store(true, Ordering::Relaxed);
     }
 
@@ -220,7 +220,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
 }
 
 #[tokio::test]
-async fn a_broker_that_has_not_what_is_counted_on_registers_again_without_it() {
+async fn a_broker_with_missing_replicas_registers_again() {
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
     // After the first heartbeat response, the broker's replicas know the registration.
@@ -246,7 +246,7 @@ async fn a_broker_whose_disk_stalls_asks_to_be_fenced_until_it_is_well() {
 }
 
 #[tokio::test]
-async fn a_broker_of_another_cluster_gives_up_with_the_controllers_words() {
+async fn a_broker_of_another_cluster_fails_with_the_controllers_message() {
     let registration = RegisterBrokerReply {
         error_code: i32::from(ErrorCode::InconsistentClusterId.code()),
         error_message: "this is cluster c".to_owned(),

@@ -92,8 +92,8 @@ async fn a_controller_that_falls_behind_the_active_one_is_left() {
     let (watch, mut images) = MetadataWatch::new(controllers.clone(), broker_status);
     let following = tokio::spawn(watch.follow());
     images.wait_for(|image| image.version == 1).await.unwrap();
-    controllers.responded(&active.address.to_string());
-    controllers.has_committed(2);
+    controllers.on_response(&active.address.to_string());
+    controllers.record_committed_version(2);
     images.wait_for(|image| image.version == 2).await.unwrap();
     assert_eq!(active.script(|script| script.watches[0].from_version), 1);
     following.abort();

@@ -326,7 +326,7 @@ async fn a_commit_gets_a_response_when_it_is_committed_and_survives_a_move() {
 }
 
 #[tokio::test]
-async fn a_commit_that_cannot_be_had_in_time_may_be_repeated() {
+async fn a_timed_out_commit_is_retriable() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     bench.log.hold_commits();
@@ -463,7 +463,7 @@ async fn deleted_topics_take_their_offsets_along() {
 /// Replicas get metadata before the coordinator, so a stale shard can exist while this broker leads again, after
 /// another leader has committed offsets.
 #[tokio::test]
-async fn a_shard_that_another_leader_came_after_writes_nothing() {
+async fn a_shard_with_a_stale_leader_epoch_writes_nothing() {
     let mut bench = Bench::new(FakeLog::default());
     bench.lead().await;
     assert_eq!(bench.commit(5).await, ErrorCode::None);

@@ -35,7 +35,7 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
         let asked = runtime.driver_of(name).unwrap().ask(&request_context, request);
         let response = match asked {
             Ok(response) => response,
-            Err(receiver) => runtime.received(None, receiver).await,
+            Err(receiver) => runtime.await_response(None, receiver).await,
         };
         match response {
             Ok(result) => return result,

@@ -36,7 +36,7 @@ pub(super) fn create_acls(
     let admitted = admit(call, is_too_large);
     let mut draft = Draft::new(call.context.image);
     let results = request.creations.iter().map(|creation| {
-        let created = admitted.clone().and_then(|()| create(&mut draft, checked(creation)?, rng));
+        let created = admitted.clone().and_then(|()| create(&mut draft, validate_acl(creation)?, rng));
         let (error_code, error_message) = code_and_message(created.err());
         AclCreationResult { error_code, error_message }
     });
@@ -56,9 +56,9 @@ pub(super) fn delete_acls(
 ) -> Decision<DeleteAclsResponse> {
     let admitted = admit(call, request.filters.len() > MAX_ACLS);
     let mut draft = Draft::new(call.context.image);
-    let mut space = Capacity { acls: MAX_ACLS, text_bytes: MAX_TEXT_BYTES };
+    let mut capacity = Capacity { acls: MAX_ACLS, text_bytes: MAX_TEXT_BYTES };
     let results = request.filters.iter().map(|filter| {
-        let found = admitted.clone().and_then(|()| matching(call.context.image, filter, &mut space));
+        let found = admitted.clone().and_then(|()| matching(call.context.image, filter, &mut capacity));
         for &(id, _) in found.iter().flatten() {
             if draft.image().acls.get(id).is_some() {
                 draft.push(MetadataRecord::DeleteAcl { id });
@@ -108,7 +108,7 @@ fn invalid(message: impl Into<String>) -> RequestError {
     rejection(ErrorCode::InvalidRequest, message)
 }
 
-pub(super) fn checked(creation: &AclCreation) -> Result<Acl, RequestError> {
+pub(super) fn validate_acl(creation: &AclCreation) -> Result<Acl, RequestError> {
     fn known<T>(field: &str, code: i8, from_code: fn(i8) -> Option<T>) -> Result<T, RequestError> {
         let name = match (field, code) {
             (_, AclFilter::ANY) => "ANY",
@@ -182,7 +182,7 @@ struct Capacity {
 fn matching<'a>(
     image: &'a MetadataImage,
     filter: &'a DeleteAclsFilter,
-    space: &mut Capacity,
+    capacity: &mut Capacity,
 ) -> Result<Vec<(Uuid, &'a Arc<Acl>)>, RequestError> {
     let filter = AclFilter {
         resource_type: filter.resource_type_filter,
@@ -194,9 +194,9 @@ fn matching<'a>(
         permission: filter.permission_type,
     };
     filter.check().map_err(invalid)?;
-    let found: Vec<_> = image.acls.matching(filter).take(space.acls + 1).collect();
+    let found: Vec<_> = image.acls.matching(filter).take(capacity.acls + 1).collect();
     let text_bytes = found.iter().map(|(_, acl)| acl.name.len() + acl.principal.len() + acl.host.len()).sum();
-    *space = match (space.acls.checked_sub(found.len()), space.text_bytes.checked_sub(text_bytes)) {
+    *capacity = match (capacity.acls.checked_sub(found.len()), capacity.text_bytes.checked_sub(text_bytes)) {
         (Some(acls), Some(text_bytes)) => Capacity { acls, text_bytes },
         (None, _) => {
             return Err(invalid(format!("Cannot remove more than {MAX_ACLS} acls in a single delete operation.")));

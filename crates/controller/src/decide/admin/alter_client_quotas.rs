@@ -70,7 +70,7 @@ pub(super) fn plan(
         }
         let (kind, value) = match QuotaKind::from_key(key).filter(|kind| entity.takes(*kind)) {
             Some(kind) if *remove => (kind, None),
-            Some(kind) => (kind, Some(checked(kind, *value).map_err(invalid)?)),
+            Some(kind) => (kind, Some(validate_quota(kind, *value).map_err(invalid)?)),
             // As in Kafka, removing what is not set is no error.
             None if *remove => continue,
             None => return Err(invalid(format!("Invalid configuration key {key}"))),
@@ -90,7 +90,7 @@ fn check_level(image: &MetadataImage, record: &MetadataRecord) -> Result<(), Req
     image.check_writable(record).map_err(|_| rejection(ErrorCode::UnsupportedVersion, message))
 }
 
-fn checked(kind: QuotaKind, value: f64) -> Result<f64, String> {
+fn validate_quota(kind: QuotaKind, value: f64) -> Result<f64, String> {
     let key = kind.key();
     let whole = match kind {
         QuotaKind::Produce | QuotaKind::Fetch => Some((i64::MAX as f64, "a LONG")),

@@ -12,7 +12,9 @@ use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{broker_ids, check_manual_assignment, check_not_cordoned};
 use crate::decide::partitions::election::change_between;
-use crate::decide::partitions::reassignment::{cancelled, completed, remaining, started};
+use crate::decide::partitions::reassignment::{
+    cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas,
+};
 
 pub(super) fn alter_partition_reassignments(
     call: &Call<'_>,
@@ -28,7 +30,7 @@ pub(super) fn alter_partition_reassignments(
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = draft.as_one_entry(|draft| {
-            let respond = |wanted: &ReassignablePartition| {
+            let alter_one = |wanted: &ReassignablePartition| {
                 let error =
                     denial().or_else(|| alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err());
                 ReassignablePartitionResponse {
@@ -37,7 +39,7 @@ pub(super) fn alter_partition_reassignments(
                     error_message: error.map(|error| error.message.into()),
                 }
             };
-            topic.partitions.iter().map(respond).collect()
+            topic.partitions.iter().map(alter_one).collect()
         });
         responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
     }
@@ -68,7 +70,7 @@ fn alter(
         None if !before.is_moving() => {
             return Err(rejection(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
-        None => cancelled(call.context, draft, topic, index, before, may_lose).ok_or_else(|| {
+        None => cancel_reassignment(call.context, draft, topic, index, before, may_lose).ok_or_else(|| {
             let message = format!(
                 "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
             );
@@ -79,12 +81,12 @@ fn alter(
             check_manual_assignment(image, index, &target, None)?;
             check_not_cordoned(image, target.iter().filter(|id| !before.has_replica(**id)))?;
             // During a reassignment, the replication factor is the number of target replicas.
-            let factor = remaining(before).len();
+            let factor = target_replicas(before).len();
             if !may_change_factor && target.len() != factor {
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
                 return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
             }
-            completed(call.context, draft, topic, index, started(image, topic, before, &target))
+            maybe_complete_reassignment(call.context, draft, topic, index, start_reassignment(image, topic, before, &target))
         }
     };
     if let Some(change) = change_between(topic, index, before, &after) {

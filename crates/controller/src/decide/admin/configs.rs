@@ -114,7 +114,7 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
         None => return invalid(format!("Unknown resource type {}.", alteration.resource_type)),
     };
     if !call.is_authorized(Operation::AlterConfigs, resource) {
-        return Err(rejection(resource.rejection(), resource.rejection_message()));
+        return Err(rejection(resource.rejection(), resource.denial_message()));
     }
     Ok(match resource {
         Resource::Topic(name) => ConfigResource::topic(name),
@@ -406,14 +406,14 @@ pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resour
     }
     settings.into_iter().for_each(|setting| draft.push(setting));
     if changed(&[topic::UNCLEAN_LEADER_ELECTION_ENABLE.name()]) {
-        let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
+        let leaderless = affected_partitions(draft.image(), resource, |p| p.leader.is_none());
         elect_leaderless(context, draft, leaderless);
     }
     draft.may_split();
 }
 
 /// The partitions to which the settings of this resource apply, and that satisfy the condition.
-fn concerned(
+fn affected_partitions(
     image: &MetadataImage,
     resource: &ConfigResource,
     condition: impl Fn(&PartitionImage) -> bool,
@@ -428,7 +428,7 @@ fn concerned(
 /// noticed that tiering was off, and its remote log must not resurrect records that were deleted
 /// meanwhile. The new version invalidates the leader's pending change.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
-    for (topic, partition) in concerned(draft.image(), resource, |_| true) {
+    for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };
         if let Some(log) = draft.image().remote_logs.get(&at).filter(|log| log.usage != RemoteLogUse::Restoring) {
             let log = RemoteLog { usage: RemoteLogUse::Backup, version: log.version + 1, ..(**log).clone() };
@@ -441,7 +441,8 @@ fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
 /// Clears the ELRs, because eligibility depends on `min.insync.replicas` (KIP-966). Leaderless partitions keep their
 /// ELR: they commit nothing under any minimum, and could never elect a leader without it.
 pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
-    for (topic, partition) in concerned(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some()) {
+    for (topic, partition) in affected_partitions(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some())
+    {
         let Some(before) = topic.partition(partition) else { continue };
         let mut after = (**before).clone();
         after.elr.clear();
@@ -455,7 +456,7 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
 /// Records a weaker durability in the affected partitions. A stronger durability is not recorded,
 /// because it does not protect the records that were acknowledged earlier.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
-    for (topic, partition) in concerned(draft.image(), resource, |_| true) {
+    for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let Some(before) = topic.partition(partition) else { continue };
         let mut after = (**before).clone();
         after.durability = before.durability.min(settings.durability_of(&topic.name, &before.replicas));

@@ -18,7 +18,7 @@ use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
 };
 use crate::decide::partitions::placement::Placement;
-use crate::decide::partitions::reassignment::remaining;
+use crate::decide::partitions::reassignment::target_replicas;
 
 /// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
 const QUOTA_ERROR_FROM: i16 = 3;
@@ -33,7 +33,7 @@ pub(super) fn create_partitions(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut space = MAX_PARTITIONS_PER_REQUEST;
+    let mut partition_budget = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut results = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -42,7 +42,8 @@ pub(super) fn create_partitions(
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
             Err(rejection(ErrorCode::InvalidRequest, "Duplicate topic in request."))
         } else {
-            check_not_mirrored(draft.image(), &topic.name).and_then(|()| plan(draft.image(), topic, &mut space, rng))
+            check_not_mirrored(draft.image(), &topic.name)
+                .and_then(|()| plan(draft.image(), topic, &mut partition_budget, rng))
         };
         let (code, message) = match planned.and_then(|plan| allowance.take(plan.1.len()).map(|()| plan)) {
             Ok((known, added)) => {
@@ -70,7 +71,7 @@ type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);
 pub(super) fn plan(
     image: &MetadataImage,
     topic: &CreatePartitionsTopic,
-    space: &mut usize,
+    partition_budget: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     let known = image.topic_by_name(&topic.name).ok_or_else(|| {
@@ -90,15 +91,15 @@ pub(super) fn plan(
     }
     let added = (topic.count - present) as usize;
     // During a reassignment, the replication factor is the number of target replicas.
-    let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
-    check_limits(added, replication_factor, *space)?;
+    let replication_factor = known.partitions.values().next().map_or(1, |partition| target_replicas(partition).len());
+    check_limits(added, replication_factor, *partition_budget)?;
     let Some(assignments) = &topic.assignments else {
         let mut placement = Placement::new(image);
         if let Some(problem) = placement.problem(replication_factor) {
             return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
         }
         known.partitions.values().for_each(|partition| placement.count(&partition.replicas));
-        *space -= added;
+        *partition_budget -= added;
         return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor, rng)).collect()));
     };
     if assignments.len() != added {
@@ -113,6 +114,6 @@ pub(super) fn plan(
         check_manual_assignment(image, partition, replicas, Some(replication_factor))?;
         check_not_cordoned(image, replicas)?;
     }
-    *space -= added;
+    *partition_budget -= added;
     Ok((known.clone(), replicas))
 }

@@ -45,7 +45,7 @@ pub(super) fn create_topics(
         *times.entry(&topic.name).or_default() += 1;
     }
     let mut draft = Draft::new(call.context.image);
-    let mut space = MAX_PARTITIONS_PER_REQUEST;
+    let mut partition_budget = MAX_PARTITIONS_PER_REQUEST;
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
@@ -62,10 +62,18 @@ pub(super) fn create_topics(
         };
         let created = source.and_then(|source| {
             if let Some(source) = source {
-                let id = topic_sources::create(call, &mut draft, topic, &source, &mut space, &mut allowance, rng)?;
+                let id = topic_sources::create(
+                    call,
+                    &mut draft,
+                    topic,
+                    &source,
+                    &mut partition_budget,
+                    &mut allowance,
+                    rng,
+                )?;
                 return Ok(result(call, draft.image(), topic, id, None));
             }
-            let plan = plan(call.context, draft.image(), topic, &mut space, rng)?;
+            let plan = plan(call.context, draft.image(), topic, &mut partition_budget, rng)?;
             allowance.take(plan.replicas.len())?;
             Ok(draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)))
         });
@@ -174,18 +182,18 @@ pub(super) fn plan(
     context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
-    space: &mut usize,
+    partition_budget: &mut usize,
     rng: &mut impl Rng,
 ) -> Result<Plan, RequestError> {
     check_name(image, &topic.name)?;
     check_case(context, image, &topic.name)?;
     let configs = check_configs(context, image, topic)?;
     let replicas = if topic.assignments.is_empty() {
-        place(context, image, topic, *space, rng)?
+        place(context, image, topic, *partition_budget, rng)?
     } else {
-        manual_assignment(image, topic, *space)?
+        manual_assignment(image, topic, *partition_budget)?
     };
-    *space -= replicas.len();
+    *partition_budget -= replicas.len();
     let replication_factor = replicas.first().map_or(0, Vec::len);
     let warning = configs
         .get(topic::MIN_INSYNC_REPLICAS.name())
@@ -278,7 +286,7 @@ fn place(
     context: &DecisionContext<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
-    space: usize,
+    partition_budget: usize,
     rng: &mut impl Rng,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     let partition_count = match topic.num_partitions {
@@ -301,14 +309,14 @@ fn place(
     if let Some(problem) = placement.problem(replication_factor as usize) {
         return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
     }
-    check_limits(partition_count as usize, replication_factor as usize, space)?;
+    check_limits(partition_count as usize, replication_factor as usize, partition_budget)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
 }
 
 fn manual_assignment(
     image: &MetadataImage,
     topic: &CreatableTopic,
-    space: usize,
+    partition_budget: usize,
 ) -> Result<Vec<Vec<BrokerId>>, RequestError> {
     if topic.replication_factor != -1 {
         let message = "A manual partition assignment was specified, but replication factor was not set to -1.";
@@ -318,7 +326,11 @@ fn manual_assignment(
         let message = "A manual partition assignment was specified, but numPartitions was not set to -1.";
         return Err(rejection(ErrorCode::InvalidRequest, message));
     }
-    check_limits(topic.assignments.len(), topic.assignments.first().map_or(0, |first| first.broker_ids.len()), space)?;
+    check_limits(
+        topic.assignments.len(),
+        topic.assignments.first().map_or(0, |first| first.broker_ids.len()),
+        partition_budget,
+    )?;
     let invalid = |message: String| rejection(ErrorCode::InvalidReplicaAssignment, message);
     let mut by_partition = BTreeMap::new();
     let mut replication_factor = None;

@@ -128,7 +128,7 @@ pub(super) fn renew(
         check_renewer(call, token)?;
         Ok(expire_in(call, token, period_ms))
     });
-    decided(call, changed).map(|(error_code, expiry_timestamp_ms)| RenewDelegationTokenResponse {
+    build_decision(call, changed).map(|(error_code, expiry_timestamp_ms)| RenewDelegationTokenResponse {
         error_code,
         expiry_timestamp_ms,
         ..Default::default()
@@ -149,7 +149,7 @@ pub(super) fn expire(
         check_valid(call, token)?;
         Ok(expire_in(call, token, request.expiry_time_period_ms))
     });
-    decided(call, changed).map(|(error_code, expiry_timestamp_ms)| ExpireDelegationTokenResponse {
+    build_decision(call, changed).map(|(error_code, expiry_timestamp_ms)| ExpireDelegationTokenResponse {
         error_code,
         expiry_timestamp_ms,
         ..Default::default()
@@ -203,7 +203,7 @@ fn expire_in(call: &Call<'_>, token: &DelegationToken, period_ms: i64) -> (Metad
 }
 
 /// The decision with the error code and the expiry for its response.
-fn decided(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), ErrorCode>) -> Decision<(i16, i64)> {
+fn build_decision(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), ErrorCode>) -> Decision<(i16, i64)> {
     match changed {
         Ok((record, expires)) => {
             let mut draft = Draft::new(call.context.image);

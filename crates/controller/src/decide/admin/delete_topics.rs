@@ -87,7 +87,7 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
         (None, _) => may(call, Operation::Delete, name),
     };
     if !name.is_none_or(is_allowed) {
-        return Err(rejection(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").rejection_message()));
+        return Err(rejection(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").denial_message()));
     }
     check_not_mirrored(call.context.image, name.unwrap_or_default())?;
     found.ok_or_else(|| match &topic.name {

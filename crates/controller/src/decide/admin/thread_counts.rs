@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn threads_are_halved_or_duplicated_at_most() {
+    fn thread_counts_can_at_most_be_halved_or_multiplied_by_two() {
         for (present, wanted, is_allowed) in
             [(8, 4, true), (8, 3, false), (8, 16, true), (8, 17, false), (1, 2, true), (1, 0, false), (0, 2, true)]
         {

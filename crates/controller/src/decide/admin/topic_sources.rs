@@ -36,7 +36,7 @@ pub(super) fn create(
     draft: &mut Draft,
     topic: &CreatableTopic,
     source: &TopicSource,
-    space: &mut usize,
+    partition_budget: &mut usize,
     allowance: &mut Allowance,
     rng: &mut impl Rng,
 ) -> Result<TopicId, RequestError> {
@@ -59,9 +59,9 @@ pub(super) fn create(
         return Ok(topic_id);
     }
     match source {
-        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, space, allowance)?,
+        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, partition_budget, allowance)?,
         TopicSource::Backup(restored) => {
-            let plan = plan(call.context, draft.image(), topic, space, rng)?;
+            let plan = plan(call.context, draft.image(), topic, partition_budget, rng)?;
             check_restored(draft.image(), restored, &plan)?;
             allowance.take(plan.replicas.len())?;
             raise_to(draft, restored.next_producer_id)?;
@@ -80,7 +80,7 @@ fn undelete(
     draft: &mut Draft,
     name: &str,
     topic_id: TopicId,
-    space: &mut usize,
+    partition_budget: &mut usize,
     allowance: &mut Allowance,
 ) -> Result<(), RequestError> {
     let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
@@ -109,10 +109,10 @@ fn undelete(
     check_tiering(call.context, draft.image(), &Settings::new(), &kept.settings)?;
     deleted::check_holders(call.context, &kept)?;
     let partitions = kept.topic.partitions.len();
-    check_limits(partitions, 1, *space)?;
+    check_limits(partitions, 1, *partition_budget)?;
     allowance.take(partitions)?;
-    *space -= partitions;
-    draft.as_one_entry(|draft| deleted::bring_back(call.context, draft, &kept, name.into()));
+    *partition_budget -= partitions;
+    draft.as_one_entry(|draft| deleted::undelete_topic(call.context, draft, &kept, name.into()));
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use raftsman_types::BrokerId;
 
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
-use crate::decide::partitions::rebalance::LEADERS_MOVED_AT_ONCE;
+use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
 /// Why a slow broker may not be demoted now.
 pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static str> {
@@ -36,7 +36,7 @@ pub(in crate::decide) fn demote(
     let mut draft = Draft::new(image);
     let demotion = Demotion { stays_in_sync: is_other_stopping(context, id), ..demotion };
     draft.push(MetadataRecord::SetDemotion { broker: id, demotion: Some(demotion) });
-    relieve(context, &mut draft, id);
+    move_off_demoted_broker(context, &mut draft, id);
     Ok(draft.finish(()))
 }
 
@@ -58,7 +58,7 @@ pub(in crate::decide) fn enforce(context: &DecisionContext<'_>) -> Decision<()> 
         if demotion != *before {
             draft.push(MetadataRecord::SetDemotion { broker: *id, demotion: Some(demotion) });
         }
-        relieve(context, &mut draft, *id);
+        move_off_demoted_broker(context, &mut draft, *id);
     }
     draft.finish(())
 }
@@ -69,8 +69,8 @@ fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
 }
 
 /// Moves leaderships off a demoted broker and removes it from the ISRs that can spare it. Changes at
-/// most `LEADERS_MOVED_AT_ONCE` partitions, and `enforce` handles the rest later.
-fn relieve(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
+/// most `MAX_LEADER_MOVES_PER_STEP` partitions, and `enforce` handles the rest later.
+fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     let image = draft.image().clone();
     // Clients may not reconnect yet to a broker that has just returned, which is worse than a slow leader.
     let may_take_over = |other: BrokerId| {
@@ -96,7 +96,7 @@ fn relieve(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
             draft.may_split();
             changed += 1;
         }
-        if changed == LEADERS_MOVED_AT_ONCE {
+        if changed == MAX_LEADER_MOVES_PER_STEP {
             return;
         }
     }

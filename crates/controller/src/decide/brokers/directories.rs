@@ -44,7 +44,7 @@ pub(in crate::decide) fn offline(
     let mut draft = Draft::new(context.image);
     for (topic, partition) in partitions_where(context.image, |p| in_use(p) && is_offline(p)) {
         let Some(before) = topic.partition(partition) else { continue };
-        let after = withdrawn(context, &draft, &topic, partition, before, broker);
+        let after = withdraw_replica(context, &draft, &topic, partition, before, broker);
         if let Some(change) = change_between(&topic, partition, before, &after) {
             draft.push(MetadataRecord::ChangePartition(change));
             draft.may_split();
@@ -83,7 +83,7 @@ pub(in crate::decide) fn assign(
             let Some(before) = topic.partition(at.partition) else { continue };
             let Some(index) = before.replicas.iter().position(|replica| *replica == id) else { continue };
             let mut after = match assignment.failed || !is_online(assignment.directory) {
-                true => withdrawn(context, &draft, &topic, at.partition, before, request.sender),
+                true => withdraw_replica(context, &draft, &topic, at.partition, before, request.sender),
                 false => before.as_ref().clone(),
             };
             if is_in_missing_directory(context.image, before, id) {
@@ -111,7 +111,7 @@ pub(in crate::decide) fn assign(
 }
 
 /// The partition after it has lost the replica of a broker that cannot access it.
-fn withdrawn(
+fn withdraw_replica(
     context: &DecisionContext<'_>,
     draft: &Draft,
     topic: &raftsman_metadata::TopicImage,

@@ -8,7 +8,7 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 use super::generations;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
-use crate::decide::partitions::rebalance::LEADERS_MOVED_AT_ONCE;
+use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
 /// Fences a dead broker: removes it from every ISR and moves its leaderships.
 pub(in crate::decide) fn fence(
@@ -52,7 +52,7 @@ pub(in crate::decide) fn controlled_shutdown(
     let id = broker.broker;
     let stays = |other: BrokerId| other != id && image.is_active(other) && !(context.is_stopping)(other);
     let mut movable = partitions_where(image, |p| p.isr.contains(&id));
-    let is_large = movable.len() > LEADERS_MOVED_AT_ONCE;
+    let is_large = movable.len() > MAX_LEADER_MOVES_PER_STEP;
     let can_move = |p: &PartitionImage| p.leader == Some(id) && p.isr.iter().any(|other| stays(*other));
     movable.retain(|(topic, index)| topic.partition(*index).is_some_and(|p| can_move(p)));
     if !is_large || movable.is_empty() || check_sender(image, broker).is_err() {
@@ -64,7 +64,7 @@ pub(in crate::decide) fn controlled_shutdown(
         );
     }
     let mut draft = Draft::new(image);
-    for (topic, partition) in movable.into_iter().take(LEADERS_MOVED_AT_ONCE) {
+    for (topic, partition) in movable.into_iter().take(MAX_LEADER_MOVES_PER_STEP) {
         let Some(before) = topic.partition(partition) else { continue };
         let election = Election { context, draft: &draft, acceptable: &stays };
         let wanted = Target { isr: before.isr.clone(), ..Target::default() };

@@ -101,7 +101,7 @@ pub(in crate::decide) fn register(
         return Ok(Decision::unchanged(reply));
     }
     let mut draft = Draft::new(image);
-    first_min_insync_replicas(&mut draft, request);
+    adopt_min_insync_replicas(&mut draft, request);
     let present = present.map(|p| &**p);
     withdraw_replicas(context, &mut draft, request, present);
     let broker_epoch = BrokerEpoch(draft.next_version() as i64);
@@ -131,7 +131,7 @@ fn registration(
         inter_broker_listener: request.inter_broker_listener.clone(),
         rack: request.rack.clone(),
         directories: request.directories.clone(),
-        offline_directories: missing_directories(request, present),
+        offline_directories: possibly_failed_directories(request, present),
         state,
         features: request.features.clone(),
         boot_id: request.boot_id.clone(),
@@ -142,7 +142,7 @@ fn registration(
 
 /// Directories that may have failed, and so must not be treated as removed. The broker reports how many
 /// directories have failed, but not which.
-fn missing_directories(request: &RegisterBroker, present: Option<&BrokerRegistration>) -> Vec<DirectoryId> {
+fn possibly_failed_directories(request: &RegisterBroker, present: Option<&BrokerRegistration>) -> Vec<DirectoryId> {
     let Some(present) = present.filter(|_| request.offline_directories > 0) else { return Vec::new() };
     known_directories(present).filter(|directory| !request.directories.contains(directory)).copied().collect()
 }
@@ -210,7 +210,7 @@ fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, livene
 }
 
 /// Adopts the first broker's `min.insync.replicas` as the cluster default, if none was set at cluster formation.
-fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
+fn adopt_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
     const KEY: &str = node::MIN_INSYNC_REPLICAS.name();
     let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
     if let Some(value) = request.min_insync_replicas.filter(|value| is_first && *value >= 1) {

@@ -8,7 +8,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, PartitionEpo
 
 use super::corruption::rely_on_intact;
 use super::election::{Election, Target, change_between, is_directory_offline};
-use super::reassignment::completed;
+use super::reassignment::maybe_complete_reassignment;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
 /// The maximum number of leader epoch bumps in one request. Each record raises an epoch by only one,
@@ -124,7 +124,7 @@ fn alter_one(
     if wanted.recovered {
         after.recovery_state = RecoveryState::Recovered;
     }
-    let after = completed(context, draft, topic, wanted.at.partition, after);
+    let after = maybe_complete_reassignment(context, draft, topic, wanted.at.partition, after);
     Ok(change_between(topic, wanted.at.partition, before, &after))
 }
 

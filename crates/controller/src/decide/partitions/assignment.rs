@@ -18,14 +18,14 @@ const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 /// The maximum number of replicas of a partition. Kafka stores the number in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
-/// Checks the size of what a request adds to a topic. `space` is the number of partitions that the
+/// Checks the size of what a request adds to a topic. `partition_budget` is the number of partitions that the
 /// request may still create.
 pub(in crate::decide) fn check_limits(
     partitions: usize,
     replication_factor: usize,
-    space: usize,
+    partition_budget: usize,
 ) -> Result<(), RequestError> {
-    let message = if partitions > space {
+    let message = if partitions > partition_budget {
         format!(
             "Excessively large number of partitions per request: the maximum is {MAX_PARTITIONS_PER_REQUEST}; spread \
              them over more requests."

@@ -18,11 +18,11 @@ use raftsman_settings::node;
 use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
-use super::reassignment::{cancelled, completed, remaining, started};
+use super::reassignment::{cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
 /// The maximum number of partitions that the balancer moves concurrently.
-pub const MOVES_AT_ONCE: usize = 10;
+pub const MAX_CONCURRENT_MOVES: usize = 10;
 
 /// A partition that the balancer wants on other brokers.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ pub struct LoadFigures {
 
 /// The next moves, at most as many as may begin now.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
-    let most = MOVES_AT_ONCE.saturating_sub(moves_under_way(image));
+    let most = MAX_CONCURRENT_MOVES.saturating_sub(moves_under_way(image));
     if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
         return Vec::new();
     }
@@ -59,7 +59,7 @@ pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<Propos
             .iter()
             .map(|(topic, at, state)| Partition {
                 topic: *topic,
-                replicas: remaining(state),
+                replicas: target_replicas(state),
                 bytes: figures.bytes.get(at).copied().unwrap_or(0),
                 is_pinned: state.is_moving(),
             })
@@ -138,13 +138,13 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     if !is_enabled {
         moves.retain(|at| !cancel(context, &mut draft, at));
     } else if is_fully_replicated(draft.image()) {
-        let free = MOVES_AT_ONCE.saturating_sub(moves.len());
+        let free = MAX_CONCURRENT_MOVES.saturating_sub(moves.len());
         for proposal in proposed.iter().take(free) {
             moves.extend(start(context, &mut draft, proposal));
         }
     }
     for at in known.difference(&moves) {
-        limit(&mut draft, at, &[], &[]);
+        set_throttled_replicas(&mut draft, at, &[], &[]);
     }
     if known != moves {
         let value = (!moves.is_empty()).then(|| BalancerSettings::list(&moves));
@@ -165,11 +165,11 @@ fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMo
     if before.replicas != proposal.before || before.is_moving() || !proposal.after.iter().all(can_hold) {
         return None;
     }
-    let after = started(image, &topic, before, &proposal.after);
-    let after = completed(context, draft, &topic, index, after);
+    let after = start_reassignment(image, &topic, before, &proposal.after);
+    let after = maybe_complete_reassignment(context, draft, &topic, index, after);
     let at = TopicPartition { topic: topic.name.clone(), partition: index };
     if after.is_moving() {
-        limit(draft, &at, &before.replicas, &after.adding_replicas);
+        set_throttled_replicas(draft, &at, &before.replicas, &after.adding_replicas);
     }
     let change = change_between(&topic, index, before, &after)?;
     draft.push(MetadataRecord::ChangePartition(change));
@@ -181,7 +181,7 @@ fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMo
 fn cancel(context: &DecisionContext<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
     let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
     let Some(before) = topic.partition(at.partition) else { return true };
-    let Some(after) = cancelled(context, draft, &topic, at.partition, before, false) else { return false };
+    let Some(after) = cancel_reassignment(context, draft, &topic, at.partition, before, false) else { return false };
     if let Some(change) = change_between(&topic, at.partition, before, &after) {
         draft.push(MetadataRecord::ChangePartition(change));
     }
@@ -189,7 +189,7 @@ fn cancel(context: &DecisionContext<'_>, draft: &mut Draft, at: &TopicPartition)
 }
 
 /// Sets which replicas of a partition are throttled while they are copied (KIP-73).
-fn limit(draft: &mut Draft, at: &TopicPartition, sending: &[BrokerId], receiving: &[BrokerId]) {
+fn set_throttled_replicas(draft: &mut Draft, at: &TopicPartition, sending: &[BrokerId], receiving: &[BrokerId]) {
     let resource = ConfigResource::topic(at.topic.clone());
     if draft.image().topic_by_name(&at.topic).is_none() {
         return;

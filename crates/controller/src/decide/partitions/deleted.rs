@@ -138,7 +138,7 @@ pub(in crate::decide) fn check_holders(
 
 /// Undeletes a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
 /// old leader leads if it can: it may have records that were acknowledged with `acks=1`.
-pub(in crate::decide) fn bring_back(
+pub(in crate::decide) fn undelete_topic(
     context: &DecisionContext<'_>,
     draft: &mut Draft,
     deleted: &DeletedTopic,

@@ -50,7 +50,7 @@ impl Election<'_> {
     ) -> Option<PartitionChange> {
         let mut after = before.clone();
         after.isr.clone_from(&wanted.isr);
-        after.elr = self.eligible(topic, before, &after.isr, wanted);
+        after.elr = self.compute_elr(topic, before, &after.isr, wanted);
         let is_unclean = self.elect(topic, partition, before, &mut after, wanted);
         if before.leader.is_none() && after.leader.is_some() {
             self.forget_missing_directories(&mut after);
@@ -65,7 +65,7 @@ impl Election<'_> {
 
     /// The ISR size at which the ELR is emptied. With the feature at level 0 only the last in-sync
     /// replicas stay eligible, as before KIP-966.
-    fn minimum(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
+    fn effective_min_isr(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         let image = self.draft.image();
         let level = image.features.get(features::ELIGIBLE_LEADER_REPLICAS_VERSION).copied().unwrap_or(0);
         if level == 0 { 1 } else { image.min_insync_replicas(topic, partition) }
@@ -73,14 +73,14 @@ impl Election<'_> {
 
     /// Computes the new ELR. Nothing is committed while the ISR is below the minimum, so a replica that
     /// leaves such an ISR still has all committed records.
-    fn eligible(
+    fn compute_elr(
         &self,
         topic: &TopicImage,
         before: &PartitionImage,
         isr: &[BrokerId],
         wanted: &Target,
     ) -> Vec<BrokerId> {
-        if isr.len() >= self.minimum(topic, before) {
+        if isr.len() >= self.effective_min_isr(topic, before) {
             return Vec::new();
         }
         let was_sure = |id: &BrokerId| before.isr.contains(id) || before.elr.contains(id);
@@ -98,7 +98,7 @@ impl Election<'_> {
         after: &mut PartitionImage,
         wanted: &Target,
     ) -> bool {
-        after.leader = self.in_sync_candidate(before, &after.isr, wanted);
+        after.leader = self.elect_from_isr(before, &after.isr, wanted);
         if after.leader.is_some() {
             after.last_known_leader = None;
             return false;
@@ -121,7 +121,7 @@ impl Election<'_> {
         elected.is_unclean
     }
 
-    fn in_sync_candidate(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
+    fn elect_from_isr(&self, before: &PartitionImage, isr: &[BrokerId], wanted: &Target) -> Option<BrokerId> {
         let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
         let wanted_leader = wanted.leader.filter(|id| !self.draft.image().is_demoted(*id));
         let preferred = wanted_leader.into_iter().chain(before.leader).find(is_candidate);
@@ -162,7 +162,7 @@ impl Election<'_> {
         after.last_known_leader = None;
         after.isr = vec![leader];
         after.elr.retain(|id| *id != leader);
-        if self.minimum(topic, after) <= 1 {
+        if self.effective_min_isr(topic, after) <= 1 {
             after.elr.clear();
         }
     }

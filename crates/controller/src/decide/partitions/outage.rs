@@ -78,7 +78,7 @@ impl<'a> Outage<'a> {
         }
         let leader = match self.last_known_candidate(leaderless) {
             Some(last_known) => self.best_of_trusted(&[last_known]),
-            None => self.best_after_rollback(leaderless).or_else(|| self.unclean_candidate(leaderless)),
+            None => self.elect_after_rollback(leaderless).or_else(|| self.elect_unclean(leaderless)),
         };
         leader.map(|leader| Elected { leader, is_unclean: true })
     }
@@ -100,10 +100,10 @@ impl<'a> Outage<'a> {
     /// place only if it provably has more, because a higher epoch alone can belong to a divergent log.
     fn best_of_trusted(&self, trusted: &[BrokerId]) -> Option<BrokerId> {
         let best = self.most_complete(trusted)?;
-        let Some(log) = self.log(best) else { return (!self.waits(trusted, &[])).then_some(best) };
+        let Some(log) = self.log(best) else { return (!self.must_wait(trusted, &[])).then_some(best) };
         let better = self.known_logs().filter(|(_, other)| other.extends(log) || other.proves_incomplete(log));
         let better: Vec<BrokerId> = better.map(|(id, _)| id).collect();
-        if self.waits(trusted, &better) {
+        if self.must_wait(trusted, &better) {
             return None;
         }
         let serving: Vec<BrokerId> = better.into_iter().filter(|id| self.can_serve(*id)).collect();
@@ -112,7 +112,7 @@ impl<'a> Outage<'a> {
 
     /// If rolled-back log directories have left the partition without an ELR and a last known leader, picks the most
     /// complete replica. Waits until all replicas are available, so that no broker can have more records.
-    fn best_after_rollback(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+    fn elect_after_rollback(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let replicas = &leaderless.replicas;
         let best = self.most_complete(replicas)?;
         if !leaderless.elr.is_empty() || leaderless.last_known_leader.is_some() {
@@ -125,7 +125,7 @@ impl<'a> Outage<'a> {
         replicas.iter().all(is_available).then_some(best)
     }
 
-    fn unclean_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
+    fn elect_unclean(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let awaited: Vec<BrokerId> = leaderless.elr.iter().copied().chain(leaderless.last_known_leader).collect();
         let unclean_default = self.election.context.settings.unclean_leader_election;
         let is_enabled = self.image.unclean_leader_election(&self.topic.name, unclean_default);
@@ -142,7 +142,7 @@ impl<'a> Outage<'a> {
         }
         let is_better = |log: &LogSummary| self.log(best).is_some_and(|best| log.position() > best.position());
         let better: Vec<BrokerId> = self.known_logs().filter(|(_, log)| is_better(log)).map(|(id, _)| id).collect();
-        (!self.waits(&candidates, &better)).then_some(best)
+        (!self.must_wait(&candidates, &better)).then_some(best)
     }
 
     /// The candidate with the most complete log. Original replicas win ties: a replica that a reassignment adds
@@ -178,7 +178,7 @@ impl<'a> Outage<'a> {
 
     /// Whether the election waits for more logs, or for a broker with a `better` log to be unfenced.
     /// An election that an operator forces waits only for the logs of its candidates.
-    fn waits(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
+    fn must_wait(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
         if self.wanted.is_immediate || self.has_unsupported(candidates) {
             return false;
         }

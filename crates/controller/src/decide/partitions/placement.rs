@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_placed_is_said_in_kafkas_words() {
+    fn placement_errors_have_kafkas_messages() {
         let few = Placement::new(&image(&[(None, BrokerState::Unfenced)]));
         assert_eq!(
             few.problem(2).as_deref(),

@@ -10,13 +10,13 @@ use super::election::{Election, Target, directory_of};
 use crate::decide::context::{DecisionContext, Draft};
 
 /// The replicas that a partition has once its current move is complete.
-pub(in crate::decide) fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
+pub(in crate::decide) fn target_replicas(state: &PartitionImage) -> Vec<BrokerId> {
     state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
 }
 
 /// The partition after a move to these replicas has started. A second move continues from the state
 /// of the first.
-pub(in crate::decide) fn started(
+pub(in crate::decide) fn start_reassignment(
     image: &MetadataImage,
     topic: &TopicImage,
     before: &PartitionImage,
@@ -47,7 +47,7 @@ pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) 
 }
 
 /// The partition with its move completed, if that is possible now; otherwise unchanged.
-pub(in crate::decide) fn completed(
+pub(in crate::decide) fn maybe_complete_reassignment(
     context: &DecisionContext<'_>,
     draft: &Draft,
     topic: &TopicImage,
@@ -64,12 +64,12 @@ pub(in crate::decide) fn completed(
     if in_sync_after < in_sync_before.min(staying).max(1) {
         return state;
     }
-    reduced(context, draft, topic, index, &state, &stays)
+    retain_replicas(context, draft, topic, index, &state, &stays)
 }
 
 /// The partition with only its original replicas. `None` if that would lose committed records and
 /// `may_lose` is false.
-pub(in crate::decide) fn cancelled(
+pub(in crate::decide) fn cancel_reassignment(
     context: &DecisionContext<'_>,
     draft: &Draft,
     topic: &TopicImage,
@@ -77,7 +77,7 @@ pub(in crate::decide) fn cancelled(
     state: &PartitionImage,
     may_lose: bool,
 ) -> Option<PartitionImage> {
-    let after = reduced(context, draft, topic, index, state, &|id| !state.adding_replicas.contains(id));
+    let after = retain_replicas(context, draft, topic, index, state, &|id| !state.adding_replicas.contains(id));
     let is_complete = |id: &BrokerId| state.isr.contains(id) || state.elr.contains(id);
     let is_possible = match after.leader {
         Some(leader) => is_complete(&leader) || may_lose,
@@ -88,7 +88,7 @@ pub(in crate::decide) fn cancelled(
 
 /// The partition with only the replicas that stay. If the leader does not stay, another in-sync
 /// replica leads.
-fn reduced(
+fn retain_replicas(
     context: &DecisionContext<'_>,
     draft: &Draft,
     topic: &TopicImage,

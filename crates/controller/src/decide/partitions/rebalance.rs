@@ -7,7 +7,7 @@ use crate::decide::context::{Decision, DecisionContext, Draft};
 
 /// The maximum number of leaderships that move in one step while their leaders still serve. The next
 /// step follows when all brokers have applied this one.
-pub const LEADERS_MOVED_AT_ONCE: usize = 2000;
+pub const MAX_LEADER_MOVES_PER_STEP: usize = 2000;
 
 /// Whether the preferred replica could lead the partition but does not.
 pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool {
@@ -23,7 +23,7 @@ pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()
     let mut draft = Draft::new(image);
     let stays = |p: &PartitionImage| p.preferred_replica().is_some_and(|id| !(context.is_stopping)(id));
     let imbalanced = partitions_where(image, |p| is_imbalanced(image, p) && stays(p));
-    for (topic, partition) in imbalanced.into_iter().take(LEADERS_MOVED_AT_ONCE) {
+    for (topic, partition) in imbalanced.into_iter().take(MAX_LEADER_MOVES_PER_STEP) {
         let Some(before) = topic.partition(partition) else { continue };
         let election = Election { context, draft: &draft, acceptable: &|id| image.is_active(id) };
         let wanted = Target { isr: before.isr.clone(), leader: before.preferred_replica(), ..Target::default() };

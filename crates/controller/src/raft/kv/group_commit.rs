@@ -10,7 +10,7 @@ use super::MetaStore;
 type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// The maximum number of queued flushes. Raft has only a few in flight. A full queue blocks the writer.
-const QUEUE_LIMIT: usize = 1024;
+const MAX_QUEUED_FLUSHES: usize = 1024;
 /// How long the duration of the last flush is used as an estimate for the next one.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(10);
 
@@ -32,7 +32,7 @@ pub(in crate::raft) struct GroupCommit {
 
 impl GroupCommit {
     pub fn start(store: Arc<dyn MetaStore>) -> io::Result<GroupCommit> {
-        let (sender, receiver) = sync_channel(QUEUE_LIMIT);
+        let (sender, receiver) = sync_channel(MAX_QUEUED_FLUSHES);
         let times = Arc::<Mutex<FlushTimes>>::default();
         let noted = Arc::clone(&times);
         let thread = std::thread::Builder::new()
@@ -69,7 +69,7 @@ impl GroupCommit {
     }
 
     /// Returns when everything written so far is on the disk.
-    pub async fn flushed(&self) -> io::Result<()> {
+    pub async fn wait_for_flush(&self) -> io::Result<()> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.flush(move |result| {
             // The waiting task may have been cancelled.
@@ -95,7 +95,7 @@ fn run(store: &dyn MetaStore, queue: &Receiver<Completion>, times: &Mutex<FlushT
     let times = || times.lock().unwrap_or_else(PoisonError::into_inner);
     let mut failure: Option<(io::ErrorKind, String)> = None;
     while let Ok(first) = queue.recv() {
-        let group: Vec<Completion> = std::iter::once(first).chain(queue.try_iter().take(QUEUE_LIMIT)).collect();
+        let group: Vec<Completion> = std::iter::once(first).chain(queue.try_iter().take(MAX_QUEUED_FLUSHES)).collect();
         let began = Instant::now();
         times().running_since = Some(began);
         if failure.is_none()

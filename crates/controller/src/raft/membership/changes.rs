@@ -23,7 +23,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How often to look for stale or unlisted voters. Each check sends requests to the other controllers.
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
 /// A learner that is at most this many entries behind may become a voter.
-const CLOSE_ENTRIES: u64 = 64;
+const MAX_PROMOTION_LAG: u64 = 64;
 /// The limit for voters plus learners. At the limit, unresponsive learners are removed to admit a new member.
 const MAX_MEMBERS: usize = 64;
 
@@ -69,7 +69,7 @@ impl Quorum {
                 if let Some(taken) = self.node_id_in_use(membership, &node).await {
                     return JoinOutcome::Rejected(taken);
                 }
-                if let Some(rejection) = self.rejection_of(raft_id, &node).await {
+                if let Some(rejection) = self.check_joining_node(raft_id, &node).await {
                     return rejection;
                 }
                 let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
@@ -105,7 +105,7 @@ impl Quorum {
 
     /// Rejects a joining controller that cannot replay the log or does not respond at its advertised address. Such a
     /// controller would be counted as a member, but could never replicate.
-    async fn rejection_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
+    async fn check_joining_node(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
         let responses = self.describe(self.all_addresses_of([node])).await;
         if let Some(joiner) = responses.iter().find(|response| response.raft_id == raft_id) {
             if !joiner.pristine && joiner.log.reformed_at_ms < self.identity.reformed_at_ms() {
@@ -289,6 +289,6 @@ impl Quorum {
     pub(super) fn has_caught_up(&self, id: RaftId, metrics: &Metrics) -> bool {
         let matched = metrics.replication.as_ref().and_then(|r| r.get(&id).copied().flatten());
         let last = metrics.last_log_index.unwrap_or(0);
-        matched.is_some_and(|log_id| log_id.index + CLOSE_ENTRIES >= last)
+        matched.is_some_and(|log_id| log_id.index + MAX_PROMOTION_LAG >= last)
     }
 }

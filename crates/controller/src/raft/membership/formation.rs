@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use super::majority::Majority;
-use super::node_ids::contradiction;
+use super::node_ids::find_node_id_conflict;
 use super::wait_reason::WaitReason;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::{ASK_TIMEOUT, Description};
@@ -104,8 +104,11 @@ impl Quorum {
     async fn attempt(&self, configured: Option<&str>, search: &mut Search) -> Result<bool, String> {
         let own_id = self.identity.raft_id();
         let seeds = self.describe_seeds().await;
-        let wrong =
-            contradiction((own_id, self.address_book.own().node_id), self.address_book.initial_voters(), &seeds);
+        let wrong = find_node_id_conflict(
+            (own_id, self.address_book.own().node_id),
+            self.address_book.initial_voters(),
+            &seeds,
+        );
         search.contradicted.check(wrong.clone())?;
         if wrong.is_some() {
             search.log_wait(wrong);

@@ -12,7 +12,7 @@ use crate::raft::types::RaftId;
 ///
 /// Such a node must neither form nor join a cluster. It would vote under another node's id, at an
 /// address where the others do not look for it.
-pub(super) fn contradiction(
+pub(super) fn find_node_id_conflict(
     own: (RaftId, BrokerId),
     listed: &BTreeMap<BrokerId, String>,
     responses: &[Description],
@@ -104,15 +104,19 @@ mod tests {
         // The third node runs with `node.id` 2 by mistake.
         let responses = [respond(1, 10, 1), respond(2, 20, 2), respond(3, 30, 2)];
         let list = listed(&[1, 2, 3]);
-        let wrong = contradiction((30, BrokerId(2)), &list, &responses).unwrap();
+        let wrong = find_node_id_conflict((30, BrokerId(2)), &list, &responses).unwrap();
         assert!(wrong.contains("host3:9093") && wrong.contains("node.id=3"), "{wrong}");
-        assert_eq!(contradiction((10, BrokerId(1)), &list, &responses), None);
-        assert_eq!(contradiction((20, BrokerId(2)), &list, &responses), None);
+        assert_eq!(find_node_id_conflict((10, BrokerId(1)), &list, &responses), None);
+        assert_eq!(find_node_id_conflict((20, BrokerId(2)), &list, &responses), None);
         // This node cannot reach its own address, as with some port mappings. The other response is proof enough.
-        let wrong = contradiction((30, BrokerId(2)), &list, &responses[..2]).unwrap();
+        let wrong = find_node_id_conflict((30, BrokerId(2)), &list, &responses[..2]).unwrap();
         assert!(wrong.contains("node.id 2 is in use") && wrong.contains("host2:9093"), "{wrong}");
-        assert_eq!(contradiction((30, BrokerId(3)), &list, &responses[..2]), None);
-        assert_eq!(contradiction((30, BrokerId(3)), &listed(&[]), &responses), None, "there is no list to contradict");
+        assert_eq!(find_node_id_conflict((30, BrokerId(3)), &list, &responses[..2]), None);
+        assert_eq!(
+            find_node_id_conflict((30, BrokerId(3)), &listed(&[]), &responses),
+            None,
+            "there is no list to contradict"
+        );
     }
 
     #[test]

@@ -212,7 +212,7 @@ impl Quorum {
 
     /// Asks the leader to make this controller a voter, until it is one (`controller.quorum.auto.join.enable`,
     /// KIP-1186). A voter that is removed later asks again only after a restart.
-    pub async fn ask_for_vote(self: Arc<Quorum>) {
+    pub async fn auto_join_as_voter(self: Arc<Quorum>) {
         let own_id = self.identity.raft_id();
         let mut last_rejection = String::new();
         loop {
@@ -244,7 +244,7 @@ impl Quorum {
     }
 
     /// Makes a controller a voter at its own request.
-    pub(in crate::raft) async fn grant_vote(&self, node: &QuorumNode) -> Result<(), RequestError> {
+    pub(in crate::raft) async fn promote_to_voter(&self, node: &QuorumNode) -> Result<(), RequestError> {
         match self.add_voter(node.node_id, node.directory_id, CATCH_UP_TIMEOUT).await {
             Err(error) if error.code == ErrorCode::DuplicateVoter => Ok(()),
             done => done,

@@ -19,7 +19,7 @@ struct ContactState {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Contact {
-    pub responded: Option<Instant>,
+    pub responded_at: Option<Instant>,
     pub caught_up: Option<Instant>,
     /// The last entry that the member has acknowledged, and the leader's vote at that time.
     matched: Option<(Vote, LogId)>,
@@ -27,11 +27,11 @@ pub(crate) struct Contact {
 
 impl Contacts {
     /// Records that the member has responded to a Raft request.
-    pub fn responded(&self, member: RaftId) {
-        self.0.lock().by_member.entry(member).or_default().responded = Some(Instant::now());
+    pub fn record_response(&self, member: RaftId) {
+        self.0.lock().by_member.entry(member).or_default().responded_at = Some(Instant::now());
     }
 
-    pub fn matched(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) {
+    pub fn record_match(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) {
         self.0.lock().by_member.entry(member).or_default().matched = log_id.map(|log_id| (vote, log_id));
     }
 
@@ -54,8 +54,8 @@ impl Contacts {
         for (id, matched) in replication {
             let (Some(matched), Some(contact)) = (matched, state.by_member.get_mut(id)) else { continue };
             let reached = [Some(now), before].into_iter().flatten().find(|(_, end)| matched.index >= *end);
-            if let (Some((at, _)), Some(responded)) = (reached, contact.responded) {
-                contact.caught_up = Some(at.min(responded));
+            if let (Some((at, _)), Some(responded_at)) = (reached, contact.responded_at) {
+                contact.caught_up = Some(at.min(responded_at));
             }
         }
     }

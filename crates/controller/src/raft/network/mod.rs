@@ -152,7 +152,7 @@ impl Network {
         match reply {
             AppendEntriesResponse::Success => {
                 let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
-                self.contacts.matched(self.target, rpc.vote, last);
+                self.contacts.record_match(self.target, rpc.vote, last);
                 self.acknowledgements.note(self.target, last.min(rpc.leader_commit));
             }
             AppendEntriesResponse::Conflict if self.contacts.has_matched(self.target, rpc.vote, rpc.prev_log_id) => {
@@ -166,9 +166,9 @@ impl Network {
     }
 
     /// Notes that the member is alive, or that it was not found at the address.
-    fn learn<T, E: std::error::Error>(&self, response: &Result<T, RpcError<E>>) {
+    fn record_contact<T, E: std::error::Error>(&self, response: &Result<T, RpcError<E>>) {
         match (response, &self.connection) {
-            (Ok(_), _) => self.contacts.responded(self.target),
+            (Ok(_), _) => self.contacts.record_response(self.target),
             (Err(RPCError::Unreachable(_)), Some((address, _))) => self.address_book.mark_missed(&self.node, address),
             (Err(_), _) => {}
         }
@@ -177,7 +177,7 @@ impl Network {
 
 /// Waits for a response until the deadline. If the member is down, returns `Unreachable`, so that Raft backs off. A
 /// timeout needs no backoff, because time has already passed.
-async fn respond<T, E: std::error::Error>(
+async fn await_response<T, E: std::error::Error>(
     call: impl Future<Output = Result<Response<T>, Status>>,
     option: &RPCOption,
 ) -> Result<T, RpcError<E>> {
@@ -209,7 +209,7 @@ impl RaftNetwork<TypeConfig> for Network {
         };
         let mut client = self.client()?;
         let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
-            respond(client.append_entries(request), &option).await
+            await_response(client.append_entries(request), &option).await
         } else {
             let identity = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
             self.large_append.take_if(|earlier| earlier.identity != identity || earlier.call.is_empty());
@@ -221,9 +221,9 @@ impl RaftNetwork<TypeConfig> for Network {
                 });
                 LargeAppend { identity, call }
             });
-            respond(append.reply(), &option).await
+            await_response(append.reply(), &option).await
         };
-        self.learn(&reply);
+        self.record_contact(&reply);
         let reply = reply?;
         Ok(self.track_progress(&rpc, append_reply_from_pb(&reply).map_err(|e| malformed(&e))?))
     }
@@ -243,8 +243,8 @@ impl RaftNetwork<TypeConfig> for Network {
             done: rpc.done,
         };
         let mut client = self.client()?;
-        let reply = respond(client.install_snapshot(request), &option).await;
-        self.learn(&reply);
+        let reply = await_response(client.install_snapshot(request), &option).await;
+        self.record_contact(&reply);
         let reply = reply?;
         if let Some(expected) = reply.expected_offset {
             let segment = |offset| SnapshotSegmentId { id: rpc.meta.snapshot_id.clone(), offset };
@@ -254,7 +254,7 @@ impl RaftNetwork<TypeConfig> for Network {
         }
         let vote = required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))?;
         if rpc.done && vote == rpc.vote {
-            self.contacts.matched(self.target, vote, rpc.meta.last_log_id);
+            self.contacts.record_match(self.target, vote, rpc.meta.last_log_id);
         }
         Ok(InstallSnapshotResponse { vote })
     }
@@ -262,8 +262,8 @@ impl RaftNetwork<TypeConfig> for Network {
     async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {
         let request = vote_request_to_pb(&rpc, self.envelope());
         let mut client = self.client_for_vote()?;
-        let reply = respond(client.vote(request), &option).await;
-        self.learn(&reply);
+        let reply = await_response(client.vote(request), &option).await;
+        self.record_contact(&reply);
         let reply = reply?;
         vote_reply_from_pb(&reply).map_err(|e| malformed(&e))
     }

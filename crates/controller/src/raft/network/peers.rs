@@ -10,7 +10,7 @@ use tonic::transport::Channel;
 
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// How long a new connection must stay open before the peer is considered alive.
-const WATCHED: Duration = Duration::from_millis(50);
+const LIVENESS_WINDOW: Duration = Duration::from_millis(50);
 /// The size limit of a message between controllers: entries of 256 KiB or a part of a snapshot,
 /// with some overhead.
 pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
@@ -64,7 +64,7 @@ impl Peers {
 pub(crate) enum Dial {
     Connected,
     /// The connection was refused or closed immediately, or the host is unreachable or unknown.
-    Rejected,
+    ConnectionRefused,
     /// The connection attempt timed out.
     NoResponse,
 }
@@ -77,7 +77,7 @@ pub(crate) enum Dial {
 pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
     match tokio::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(connection)) => watch(connection).await,
-        Ok(Err(_)) => Dial::Rejected,
+        Ok(Err(_)) => Dial::ConnectionRefused,
         Err(_) => Dial::NoResponse,
     }
 }
@@ -85,8 +85,8 @@ pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
 /// Whether a new connection outlasts the time that a killed process needs to close its listener.
 async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
-    match tokio::time::timeout(WATCHED, connection.read(&mut first)).await {
-        Ok(Ok(0) | Err(_)) => Dial::Rejected,
+    match tokio::time::timeout(LIVENESS_WINDOW, connection.read(&mut first)).await {
+        Ok(Ok(0) | Err(_)) => Dial::ConnectionRefused,
         // The other side sends something, or waits for us.
         Ok(Ok(_)) | Err(_) => Dial::Connected,
     }
@@ -114,8 +114,8 @@ mod tests {
             let (_connection, _) = listener.accept().await.unwrap();
             drop(listener);
         });
-        assert_eq!(dialled, Dial::Rejected);
-        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Rejected);
+        assert_eq!(dialled, Dial::ConnectionRefused);
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::ConnectionRefused);
     }
 
     /// A controller at its connection limit must not be taken for dead and deposed.

@@ -17,7 +17,7 @@ const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duratio
 /// The longest round trip between controllers that is supported.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 /// How many round-trip times are kept per controller. The minimum is used, because a busy machine inflates some.
-const KEPT: usize = 4;
+const MAX_SAMPLES: usize = 4;
 
 /// The round trips to the other controllers by address.
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ impl Distances {
     fn note(&mut self, address: &str, round_trip: Option<Duration>) {
         let recent = self.0.entry(address.to_owned()).or_default();
         recent.extend(round_trip);
-        if round_trip.is_none() || recent.len() > KEPT {
+        if round_trip.is_none() || recent.len() > MAX_SAMPLES {
             recent.pop_front();
         }
     }
@@ -128,11 +128,11 @@ mod tests {
         }
         distances.note("near", Some(MS));
         assert_eq!(distances.farthest(), 240 * MS);
-        for _ in 0..KEPT {
+        for _ in 0..MAX_SAMPLES {
             distances.note("far", Some(300 * MS));
         }
         assert_eq!(distances.farthest(), 300 * MS, "it has moved");
-        for _ in 0..KEPT {
+        for _ in 0..MAX_SAMPLES {
             distances.note("far", None);
         }
         assert_eq!(distances.farthest(), MS, "it is gone");

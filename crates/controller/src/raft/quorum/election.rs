@@ -41,7 +41,7 @@ const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
 /// How many flushes a voter may need before it grants a vote, including those that it has already queued.
 const FLUSHES_PER_ELECTION: u32 = 4;
 /// After this time the election is left to Raft's own timers.
-const GIVE_UP: Duration = Duration::from_secs(5);
+const FAST_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before the broken stream of a live leader is opened again.
 const REOPEN: Duration = Duration::from_millis(20);
 /// How long a controller may take to accept a connection. A killed container never refuses one.
@@ -98,7 +98,7 @@ impl Quorum {
         let is_other_member = tokio::select! {
             is_other_member = self.hold_stream(leader, node, watched) => is_other_member,
             () = self.leader_suspected.notified() => false,
-            () = self.handover_is_due(node, *handover_at) => false,
+            () = self.wait_until_handover_due(node, *handover_at) => false,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
         // If the leader lost its disk, a new member responds at its address.
@@ -130,7 +130,7 @@ impl Quorum {
     }
 
     /// Returns when this member should replace a demoted leader, but not before `earliest`.
-    async fn handover_is_due(&self, leader: &QuorumNode, earliest: Instant) {
+    async fn wait_until_handover_due(&self, leader: &QuorumNode, earliest: Instant) {
         tokio::time::sleep_until(earliest).await;
         let mut versions = self.feed.watch_version();
         while !self.should_take_over_from(leader) && versions.changed().await.is_ok() {}
@@ -177,28 +177,28 @@ impl Quorum {
     /// Calls elections until there is a leader. In the first round every member calls one, to end
     /// its lease check.
     async fn replace(&self, dead: RaftId) {
-        let give_up = Instant::now() + GIVE_UP;
+        let give_up = Instant::now() + FAST_ELECTION_TIMEOUT;
         let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
         let mut repeat = self.with_distance(REPEAT);
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let mut is_first = true;
-        while Instant::now() < give_up && !self.is_replaced(dead, Duration::ZERO).await {
+        while Instant::now() < give_up && !self.wait_for_new_leader(dead, Duration::ZERO).await {
             match self.own_role(dead, position_timeout).await {
                 Role::Watch => {
-                    self.is_replaced(dead, POSITION_TIMEOUT).await;
+                    self.wait_for_new_leader(dead, POSITION_TIMEOUT).await;
                 }
                 Role::Wait if is_first => {
                     self.elect_unless_replaced(dead).await;
                     is_first = false;
-                    self.is_replaced(dead, round_timeout).await;
+                    self.wait_for_new_leader(dead, round_timeout).await;
                 }
                 Role::Wait => {
-                    self.is_replaced(dead, round_timeout).await;
+                    self.wait_for_new_leader(dead, round_timeout).await;
                 }
                 Role::Lead => {
                     is_first = false;
                     self.elect_until_replaced(dead, &mut repeat).await;
-                    self.is_replaced(dead, FLUSHES_PER_ELECTION * self.majority_flush_time()).await;
+                    self.wait_for_new_leader(dead, FLUSHES_PER_ELECTION * self.majority_flush_time()).await;
                 }
             }
             position_timeout = (position_timeout * 2).min(round_timeout);
@@ -251,7 +251,7 @@ impl Quorum {
             let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
             tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "started an election");
             let pause = (*repeat).max(2 * called.elapsed()).min(round_timeout);
-            if self.is_replaced(dead, pause).await || Instant::now() >= deadline {
+            if self.wait_for_new_leader(dead, pause).await || Instant::now() >= deadline {
                 return;
             }
             *repeat *= 2;
@@ -269,7 +269,7 @@ impl Quorum {
     }
 
     /// Waits up to `limit` for a leader other than `dead`, and returns whether there is one.
-    async fn is_replaced(&self, dead: RaftId, limit: Duration) -> bool {
+    async fn wait_for_new_leader(&self, dead: RaftId, limit: Duration) -> bool {
         let mut metrics = self.metrics();
         let replaced = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != dead));
         matches!(timeout(limit, replaced).await, Ok(Ok(_)))

@@ -254,7 +254,7 @@ impl Quorum {
         let written = tokio::select! {
             written = writing => written,
             // The other controllers go on without this one, and may have the entry.
-            () = self.stalls() => return Proposal::Unknown,
+            () = self.wait_for_stall() => return Proposal::Unknown,
         };
         match written {
             Ok(Ok(written)) => match written.data {
@@ -315,7 +315,7 @@ impl Quorum {
     }
 
     /// Returns when the store no longer responds.
-    async fn stalls(&self) {
+    async fn wait_for_stall(&self) {
         // The sender lives as long as the quorum.
         let _ = self.watch_stalls().wait_for(|stalled| *stalled).await;
     }

@@ -100,9 +100,9 @@ impl Quorum {
         // Raft keeps a leader that is partitioned from the majority until it hears of a successor. That leader can
         // commit nothing, but would still respond to heartbeats. Brokers on its side would then continue to lead
         // partitions that have new leaders on the other side.
-        let is_cut_off = metrics.state == ServerState::Leader && self.is_silent(&metrics);
+        let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
         // Raft is blocked while its store is stalled, so its metrics, including the leadership, may be stale.
-        let is_out = is_cut_off || *self.stalled.borrow();
+        let is_out = is_partitioned || *self.stalled.borrow();
         // With a slow disk, the metrics show a new leader only seconds later. Meanwhile the brokers
         // would send their heartbeats here, and the new leader would fence them all.
         let successor = self.announced_leader.borrow().filter(|vote| *vote > metrics.vote);

@@ -60,6 +60,6 @@ impl Acknowledgements {
     pub async fn save(&self, is_member: impl Fn(RaftId) -> bool) -> io::Result<()> {
         self.by_member.lock().retain(|id, _| is_member(*id));
         self.store.write(vec![put(KEY, &pb::LogReport { acknowledged: self.to_pb(), ..Default::default() })])?;
-        self.commit.flushed().await
+        self.commit.wait_for_flush().await
     }
 }

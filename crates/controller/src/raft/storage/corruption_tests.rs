@@ -6,7 +6,7 @@ use openraft::testing::blank_ent;
 use raftsman_types::{BrokerId, DirectoryId};
 
 use super::log_store::read_entries;
-use super::salvage::{open_what_is_left, set_aside};
+use super::salvage::{open_for_salvage, set_aside};
 use super::{OpenError, Storage};
 use crate::raft::types::Vote;
 
@@ -95,7 +95,7 @@ async fn all_entries_are_salvaged_if_the_data_file_is_intact() {
             bytes[middle] ^= u8::from(name == *corrupt);
             fs::write(home.path().join(name), bytes).unwrap();
         }
-        let store = open_what_is_left(&home.path().join("store")).unwrap().expect("the store opens");
+        let store = open_for_salvage(&home.path().join("store")).unwrap().expect("the store opens");
         assert_eq!(read_entries(&store, 0, ENTRIES, usize::MAX).unwrap().len() as u64, ENTRIES, "{corrupt:?}");
     }
 }

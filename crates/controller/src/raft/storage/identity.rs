@@ -73,7 +73,7 @@ pub(super) fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io
 
 /// Makes an id that no member has had. The upper half is the `node.id`, so that ids sort like
 /// nodes; the lower half is random. 32 bits are enough, because a node rarely needs a new id.
-pub(super) fn draw_raft_id(node_id: BrokerId) -> RaftId {
+pub(super) fn generate_raft_id(node_id: BrokerId) -> RaftId {
     (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
 }
 
@@ -113,7 +113,7 @@ impl Identity {
                 member.raft_id
             }
             None => {
-                let raft_id = draw_raft_id(node_id);
+                let raft_id = generate_raft_id(node_id);
                 store.write(vec![put_member(raft_id, node_id, directory_id)])?;
                 store.sync()?;
                 raft_id
@@ -190,7 +190,7 @@ impl Identity {
             next
         };
         // The binding must be durable before it is returned, even if a concurrent call wrote it.
-        self.commit.flushed().await?;
+        self.commit.wait_for_flush().await?;
         Ok(changed.or_else(|| self.binding()))
     }
 }

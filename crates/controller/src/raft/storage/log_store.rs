@@ -246,7 +246,7 @@ impl LogStore {
         batch.push(Self::put(COMMITTED, &log_id_to_pb(&log_id)));
         batch.extend(others);
         self.store.write(batch)?;
-        self.commit.flushed().await
+        self.commit.wait_for_flush().await
     }
 
     pub(super) fn purged_index(&self) -> io::Result<Option<u64>> {
@@ -266,7 +266,7 @@ impl LogStore {
     /// slow disk would start another election after storing each vote.
     async fn flush(&self) -> io::Result<()> {
         let _pause = Pause::begin();
-        self.commit.flushed().await
+        self.commit.wait_for_flush().await
     }
 
     /// Whether no vote and no entry was ever stored.

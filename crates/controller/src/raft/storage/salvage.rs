@@ -37,7 +37,7 @@ pub(crate) fn set_aside(path: &Path) -> io::Result<PathBuf> {
 }
 
 /// Opens the store. If that fails, opens a copy of its data file, from which sled rebuilds its other files.
-pub(super) fn open_what_is_left(store: &Path) -> io::Result<Option<SledStore>> {
+pub(super) fn open_for_salvage(store: &Path) -> io::Result<Option<SledStore>> {
     let opened = unless_corrupt(SledStore::open_incomplete(store))?;
     let copy = store.join(SALVAGED);
     if opened.is_some() || !store.join("db").try_exists()? {
@@ -68,7 +68,7 @@ pub(crate) async fn salvage(path: &Path) -> io::Result<PathBuf> {
         Some(state) => state,
         None => StateMachine::open(target.clone(), feed.clone())?,
     };
-    if let Some(store) = open_what_is_left(&path.join(STORE))? {
+    if let Some(store) = open_for_salvage(&path.join(STORE))? {
         for index in state.applied_index().map_or(0, |index| index + 1).. {
             let read = unless_corrupt(read_entries(&store, index, index + 1, usize::MAX))?;
             let Some(entries) = read.filter(|entries| !entries.is_empty()) else { break };

@@ -124,7 +124,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let snapshots = self.snapshots.clone();
         let bytes = Arc::new(snapshot.into_inner());
         let wanted = meta.clone();
-        let installed = repeat(
+        let installed = retry(
             "install a received snapshot",
             |error| shortage(error).is_some(),
             move || {
@@ -148,7 +148,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError> {
         let snapshots = self.snapshots.clone();
-        let current = repeat(
+        let current = retry(
             "read the snapshot",
             |error| shortage(error).is_some(),
             move || {
@@ -176,7 +176,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
         let state = self.state.clone();
         let snapshots = self.snapshots.clone();
-        let built = repeat(
+        let built = retry(
             "make a snapshot",
             |_| true,
             move || {
@@ -202,14 +202,14 @@ fn write_snapshot(state: AppliedState, snapshots: &SnapshotDirectory) -> io::Res
 }
 
 /// Retries an operation while its error is transient. Logs only the first failure.
-async fn repeat<T, F>(what: &str, passes: fn(&io::Error) -> bool, work: impl Fn() -> F) -> io::Result<T>
+async fn retry<T, F>(what: &str, is_transient: fn(&io::Error) -> bool, work: impl Fn() -> F) -> io::Result<T>
 where
     F: Future<Output = io::Result<T>>,
 {
     let mut has_failed = false;
     loop {
         match work().await {
-            Err(error) if passes(&error) => {
+            Err(error) if is_transient(&error) => {
                 if !std::mem::replace(&mut has_failed, true) {
                     tracing::warn!("cannot {what} of the metadata, retrying: {error}");
                 }

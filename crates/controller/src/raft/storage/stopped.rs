@@ -9,7 +9,7 @@ use openraft::{CommittedLeaderId, EntryPayload};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::runtime::BoxFuture;
 
-use super::identity::{Binding, draw_raft_id, put_member, put_reformed};
+use super::identity::{Binding, generate_raft_id, put_member, put_reformed};
 use super::{Storage, snapshot_file};
 use crate::raft::types::{Entry, LogId, Membership, QuorumNode, RaftId, SnapshotMeta, StoredMembership};
 
@@ -108,7 +108,7 @@ impl StoppedController {
             log.purge(last).await.map_err(io::Error::other)?;
         }
         let vote = log.read_vote().await.map_err(io::Error::other)?.unwrap_or_default();
-        let raft_id = draw_raft_id(own.node_id);
+        let raft_id = generate_raft_id(own.node_id);
         let leader = CommittedLeaderId::new(vote.leader_id.term.max(last.leader_id.term) + 1, raft_id);
         let identity = vec![
             put_member(raft_id, own.node_id, own.directory_id),

@@ -26,7 +26,7 @@ pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
         return Ok(store);
     }
     if let Err(error) = copy_store(&store, &copy) {
-        remove_if_there(&copy)?;
+        remove_if_exists(&copy)?;
         if shortage(&error).is_none() {
             return Err(error);
         }
@@ -54,8 +54,8 @@ fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<
         fs::rename(original, path)?;
         sync_parent(path)?;
     }
-    remove_if_there(original)?;
-    remove_if_there(copy)
+    remove_if_exists(original)?;
+    remove_if_exists(copy)
 }
 
 fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
@@ -77,7 +77,7 @@ fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
     to.sync()
 }
 
-fn remove_if_there(path: &Path) -> io::Result<()> {
+fn remove_if_exists(path: &Path) -> io::Result<()> {
     match fs::remove_dir_all(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),

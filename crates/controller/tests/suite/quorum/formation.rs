@@ -244,7 +244,7 @@ async fn controllers_that_lost_their_logs_join_but_never_form_a_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_lost_its_log_joins_the_others() {
+async fn a_controller_that_lost_its_log_rejoins() {
     let mut quorum = Quorum::of(3);
     let config = ControllerConfig { earlier_life: Some("of before".into()), ..quorum.config(0) };
     quorum.nodes[0].try_start(config).unwrap();

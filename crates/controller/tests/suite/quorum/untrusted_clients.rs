@@ -89,7 +89,7 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_house_has_space_for_the_addresses_of_voters_and_registered_brokers() {
+async fn a_full_listener_reserves_connections_for_voters_and_registered_brokers() {
     let mut quorum = Quorum::long_timeout(1);
     quorum.listener_limits = ListenerLimits { max_connections: 16, handshake_timeout: Duration::from_secs(3600) };
     quorum.start(0);

@@ -166,7 +166,7 @@ async fn a_voter_tells_the_others_its_new_address() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_list_of_voters_is_followed_and_no_request() {
+async fn a_static_quorum_rejects_voter_changes() {
     let quorum = Quorum::started(3).await;
     let all: Vec<&Node> = quorum.nodes.iter().collect();
     let observer = Node::new(7);

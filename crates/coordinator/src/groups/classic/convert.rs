@@ -67,7 +67,7 @@ impl Group {
     }
 
     /// Completes all pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS, so that the members rejoin.
-    pub(crate) fn send_to_join(&mut self, ctx: &mut EventContext<'_>) {
+    pub(crate) fn fail_pending_requests(&mut self, ctx: &mut EventContext<'_>) {
         for member in self.members.values_mut() {
             if let Some(awaiting) = member.awaiting_join.take() {
                 self.joined -= 1;

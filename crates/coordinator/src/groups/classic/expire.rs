@@ -7,7 +7,7 @@ use crate::{Client, Incident, Missed};
 
 impl Group {
     /// Handles a session timeout: removes the member, unless its session was renewed or it is waiting for a response.
-    pub(crate) fn session_timer_due(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
+    pub(crate) fn on_session_timeout(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         let now = ctx.now.monotonic;
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_timer = None;
@@ -34,7 +34,7 @@ impl Group {
     }
 
     /// Forgets a member id that was handed out but not used in time.
-    pub(crate) fn pending_timer_due(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
+    pub(crate) fn on_pending_timeout(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         self.pending.remove(member_id);
         self.complete_join_if_all_joined(ctx);
     }

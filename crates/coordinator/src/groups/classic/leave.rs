@@ -35,7 +35,7 @@ impl Group {
         if member_id.is_empty() {
             // An administrator names static members only by their instance id.
             return match instance_id.and_then(|instance| self.static_members.get(instance)).cloned() {
-                Some(member_id) => self.let_go(ctx, &member_id),
+                Some(member_id) => self.remove_leaving_member(ctx, &member_id),
                 None => ErrorCode::UnknownMemberId,
             };
         }
@@ -43,12 +43,12 @@ impl Group {
             return ErrorCode::None;
         }
         match self.check_member(member_id, instance_id) {
-            Ok(()) => self.let_go(ctx, member_id),
+            Ok(()) => self.remove_leaving_member(ctx, member_id),
             Err(error) => error,
         }
     }
 
-    fn let_go(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) -> ErrorCode {
+    fn remove_leaving_member(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) -> ErrorCode {
         self.remove_member(ctx, member_id);
         ErrorCode::None
     }

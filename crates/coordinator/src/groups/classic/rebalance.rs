@@ -29,7 +29,7 @@ struct InitialDelay {
 /// How long an empty group without an initial delay waits for pending members (KIP-394). Pending members rejoin
 /// immediately. If they missed this join phase, they would have to wait until all members have noticed another
 /// rebalance.
-const IDS_COME_BACK: Duration = Duration::from_secs(1);
+const PENDING_MEMBER_WAIT: Duration = Duration::from_secs(1);
 
 impl Group {
     /// Starts a rebalance after members or subscriptions have changed, or completes the current one
@@ -52,7 +52,7 @@ impl Group {
             let initial = InitialDelay { at_most_until: now + timeout, newest_join: now };
             return self.set_join_timer(ctx, delay, Some(initial));
         }
-        self.set_join_timer(ctx, if was_empty { min(IDS_COME_BACK, timeout) } else { timeout }, None);
+        self.set_join_timer(ctx, if was_empty { min(PENDING_MEMBER_WAIT, timeout) } else { timeout }, None);
         self.complete_join_if_all_joined(ctx);
     }
 
@@ -83,7 +83,7 @@ impl Group {
     }
 
     /// Handles the join timer: completes the join phase, unless the initial delay was extended.
-    pub(crate) fn join_timer_due(&mut self, ctx: &mut EventContext<'_>) {
+    pub(crate) fn on_join_timeout(&mut self, ctx: &mut EventContext<'_>) {
         let Some(phase) = self.cancel_join_timer(ctx.deadlines) else { return };
         let ends = |initial: &InitialDelay| {
             min(initial.newest_join + ctx.config.initial_rebalance_delay, initial.at_most_until)

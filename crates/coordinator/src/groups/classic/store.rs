@@ -80,7 +80,7 @@ impl Group {
             group.leader = stored.leader.clone();
         }
         for stored_member in &stored.members {
-            let member = restored(stored_member, group.protocol.as_ref(), ctx);
+            let member = restore_member(stored_member, group.protocol.as_ref(), ctx);
             group.insert_member(member);
             group.touch(ctx, &stored_member.member_id);
         }
@@ -93,7 +93,7 @@ impl Group {
     }
 }
 
-fn restored(stored: &MemberMetadata, protocol: Option<&Str>, ctx: &EventContext<'_>) -> Member {
+fn restore_member(stored: &MemberMetadata, protocol: Option<&Str>, ctx: &EventContext<'_>) -> Member {
     let session_timeout = millis(stored.session_timeout);
     Member {
         id: stored.member_id.clone(),

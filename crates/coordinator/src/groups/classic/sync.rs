@@ -102,7 +102,7 @@ impl Group {
     }
 
     /// Removes members that joined and did not fetch their assignment within the rebalance timeout.
-    pub(crate) fn sync_timer_due(&mut self, ctx: &mut EventContext<'_>) {
+    pub(crate) fn on_sync_timeout(&mut self, ctx: &mut EventContext<'_>) {
         self.sync_deadline = None;
         let absent = self.members.values().filter(|member| member.owes_sync);
         let absent: Vec<Str> = absent.map(|member| member.id.clone()).collect();

@@ -6,7 +6,7 @@ use super::Rejection;
 use super::reconcile::owns_only;
 use crate::ClientPattern;
 use crate::groups::CoordinatorConfig;
-use crate::groups::state::consumer::{ConsumerGroup, JOINS, LEAVES_FOR_NOW, Member};
+use crate::groups::state::consumer::{ConsumerGroup, JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member};
 
 /// The first version of ConsumerGroupHeartbeat in which members generate their own ids.
 const MEMBER_IDS_FROM: i16 = 1;
@@ -24,7 +24,7 @@ pub(in crate::groups) fn check_heartbeat(
     let is_blank = |text: &str| text.trim().is_empty();
     let is_blank_if_set = |text: &Option<Str>| text.as_ref().is_some_and(|text| is_blank(text));
     let epoch = request.member_epoch;
-    if (version >= MEMBER_IDS_FROM || epoch != JOINS) && is_blank(&request.member_id) {
+    if (version >= MEMBER_IDS_FROM || epoch != JOIN_GROUP_MEMBER_EPOCH) && is_blank(&request.member_id) {
         return invalid("MemberId can't be empty.");
     }
     if is_blank(&request.group_id) {
@@ -37,17 +37,21 @@ pub(in crate::groups) fn check_heartbeat(
         return invalid("RackId can't be empty.");
     }
     match epoch {
-        JOINS if request.rebalance_timeout_ms == -1 => {
+        JOIN_GROUP_MEMBER_EPOCH if request.rebalance_timeout_ms == -1 => {
             return invalid("RebalanceTimeoutMs must be provided in first request.");
         }
-        JOINS if request.topic_partitions.as_ref().is_none_or(|owned| !owned.is_empty()) => {
+        JOIN_GROUP_MEMBER_EPOCH if request.topic_partitions.as_ref().is_none_or(|owned| !owned.is_empty()) => {
             return invalid("TopicPartitions must be empty when (re-)joining.");
         }
-        JOINS if request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() => {
+        JOIN_GROUP_MEMBER_EPOCH
+            if request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() =>
+        {
             return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.");
         }
-        LEAVES_FOR_NOW if request.instance_id.is_none() => return invalid("InstanceId can't be null."),
-        _ if epoch < LEAVES_FOR_NOW => return invalid("MemberEpoch is invalid."),
+        LEAVE_GROUP_STATIC_MEMBER_EPOCH if request.instance_id.is_none() => {
+            return invalid("InstanceId can't be null.");
+        }
+        _ if epoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH => return invalid("MemberEpoch is invalid."),
         _ => {}
     }
     let supported: Vec<&str> = config.consumer.assignors.iter().map(|assignor| assignor.name()).collect();
@@ -68,7 +72,7 @@ pub(in crate::groups) fn check_heartbeat(
 
 /// Checks a heartbeat's epoch against the member's `known` epoch. `kind` is the group type for the error message.
 pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool) -> Result<(), Rejection> {
-    if epoch == JOINS || epoch == known || epoch < known && lost_response {
+    if epoch == JOIN_GROUP_MEMBER_EPOCH || epoch == known || epoch < known && lost_response {
         return Ok(());
     }
     let relation = if epoch > known { "greater" } else { "smaller" };

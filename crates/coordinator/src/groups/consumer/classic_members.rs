@@ -17,7 +17,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRespons
 use raftsman_types::ErrorCode;
 
 use super::draft::{DecisionInputs, Draft};
-use super::heartbeat::{check_space, follow, is_assignment_due, note, nothing_known, replace};
+use super::heartbeat::{check_group_size, empty_member_metadata, follow, is_assignment_due, note, replace};
 use super::timers::{MemberOf, Wait};
 use crate::groups::classic::{
     as_millis, left, millis, new_member_id, rebalance_timeout, rejected_join, rejected_sync, response_to,
@@ -83,7 +83,7 @@ impl Groups {
             Some(Some((holder, _))) if *holder != id => return Err(reject(ErrorCode::FencedInstanceId)),
             Some(None) if has_id => return Err(reject(ErrorCode::UnknownMemberId)),
             _ if group.member(&id).is_none() => {
-                check_space(&draft, view).map_err(|rejection| reject(rejection.code))?;
+                check_group_size(&draft, view).map_err(|rejection| reject(rejection.code))?;
             }
             _ => {}
         }
@@ -195,7 +195,7 @@ impl Groups {
             && group.epoch() == group.assignment_epoch()
             && Draft::of(&request.group_id, Some(group)).hash(view) != group.metadata_hash();
         let is_current = member.epoch() == group.assignment_epoch() && !is_due && !topics_differ;
-        if is_current && !can_go_on(group, member) {
+        if is_current && !can_reconcile(group, member) {
             return ErrorCode::None;
         }
         self.expect_join(ctx, of, member);
@@ -251,7 +251,7 @@ fn subscription_of(origin: &Origin, request: &JoinGroupRequest) -> ConsumerGroup
             session_timeout_ms: request.session_timeout_ms,
             supported_protocols: protocols.collect(),
         }),
-        ..nothing_known()
+        ..empty_member_metadata()
     }
 }
 
@@ -283,7 +283,7 @@ fn check_member<'a>(
 
 /// Whether a new join would advance the member: it has to report what it has revoked, or the
 /// partitions it waits for are free.
-fn can_go_on(group: &ConsumerGroup, member: &Member) -> bool {
+fn can_reconcile(group: &ConsumerGroup, member: &Member) -> bool {
     let Some(current) = &member.current else { return true };
     if current.state != MemberState::Unreleased {
         return current.state == MemberState::Unrevoked;

@@ -64,7 +64,7 @@ impl Draft<'_> {
 
 impl ConsumerGroup {
     /// Whether the joining static member can replace its predecessor without a rebalance.
-    pub(in crate::groups) fn can_go_on_with(&self, joining: &JoinGroupRequest) -> bool {
+    pub(in crate::groups) fn can_replace_without_rebalance(&self, joining: &JoinGroupRequest) -> bool {
         let predecessor = joining.group_instance_id.as_ref().and_then(|instance| self.static_member(instance));
         let subscription =
             joining.protocols.first().and_then(|first| consumer_protocol::subscription(first.metadata.clone()));

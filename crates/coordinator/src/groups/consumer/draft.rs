@@ -74,7 +74,7 @@ impl<'a> Draft<'a> {
         let patterns: Vec<Str> = members.iter().filter_map(|id| self.group.member(id)?.pattern().cloned()).collect();
         members.iter().for_each(|id| self.remove_records(id));
         patterns.into_iter().for_each(|pattern| self.forget_if_unused(pattern));
-        self.raise_epoch(self.group.metadata_hash());
+        self.bump_epoch(self.group.metadata_hash());
     }
 
     pub fn remove_records(&mut self, member_id: &Str) {
@@ -84,7 +84,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Starts the next epoch, in which all members get new targets.
-    pub fn raise_epoch(&mut self, metadata_hash: i64) {
+    pub fn bump_epoch(&mut self, metadata_hash: i64) {
         self.write_epoch(self.group.epoch() + 1, metadata_hash);
     }
 

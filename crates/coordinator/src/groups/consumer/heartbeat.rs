@@ -16,11 +16,12 @@ use super::timers::MemberOf;
 use crate::groups::Subscriber;
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::state::consumer::{
-    Change, ConsumerGroup, Current, Held, JOINS, LEAVES_FOR_NOW, Member, partitions_of,
+    Change, ConsumerGroup, Current, Held, JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member,
+    partitions_of,
 };
 
 /// An assignment is sent again if the member has not reported it as owned within this time.
-const NAMED_WITHIN: Duration = Duration::from_secs(5);
+const ASSIGNMENT_ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The heartbeat of a member that joins or stays.
 #[derive(Debug, Clone, Copy)]
@@ -38,7 +39,7 @@ pub(in crate::groups) struct MemberHeartbeat<'a> {
 
 /// Handles a heartbeat: stores what has changed, makes a new assignment if needed, and moves the member towards its
 /// target. The response has no heartbeat interval yet.
-pub(in crate::groups) fn beat(
+pub(in crate::groups) fn apply_heartbeat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
@@ -56,9 +57,10 @@ pub(in crate::groups) fn beat(
     let owned = request.topic_partitions.as_deref();
     draft.reconcile(id, owned);
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    let says_all = request.member_epoch == JOINS
+    let is_full_request = request.member_epoch == JOIN_GROUP_MEMBER_EPOCH
         || request.rebalance_timeout_ms != -1 && request.subscribed_topic_names.is_some() && owned.is_some();
-    let is_given = says_all || before.assigned != current.assigned || has_missed_response(view, beat, before.epoch);
+    let is_given =
+        is_full_request || before.assigned != current.assigned || has_missed_response(view, beat, before.epoch);
     Ok(ConsumerGroupHeartbeatResponse {
         member_id: Some(id.clone()),
         member_epoch: current.epoch,
@@ -75,8 +77,9 @@ fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoc
         return true;
     }
     let response = beat.hints.timers.last_response(MemberOf(&beat.request.group_id, beat.member_id));
-    let since = response.and_then(|response| response.unnamed_since);
-    beat.request.topic_partitions.is_none() && since.is_some_and(|since| view.now.monotonic >= since + NAMED_WITHIN)
+    let since = response.and_then(|response| response.unacknowledged_since);
+    beat.request.topic_partitions.is_none()
+        && since.is_some_and(|since| view.now.monotonic >= since + ASSIGNMENT_ACK_TIMEOUT)
 }
 
 /// Whether the partitions that a member reports as owned differ from its assignment.
@@ -104,7 +107,7 @@ pub(super) fn follow(
     let looks_at_topics = if needs_assignment { may_assign() } else { may_differ };
     if !looks_at_topics {
         if has_changed {
-            draft.raise_epoch(draft.group.metadata_hash());
+            draft.bump_epoch(draft.group.metadata_hash());
         }
         return;
     }
@@ -116,7 +119,7 @@ pub(super) fn follow(
     let hash = draft.hash(view);
     let differs = hash != draft.group.metadata_hash();
     if has_changed || differs && !needs_assignment {
-        draft.raise_epoch(hash);
+        draft.bump_epoch(hash);
     } else if differs {
         // The current epoch has no assignment yet, so the change needs no new epoch.
         draft.write_epoch(draft.group.epoch(), hash);
@@ -183,7 +186,7 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
     let id = beat.member_id;
     let owned = request.topic_partitions.as_deref();
     let known = draft.group.member(id);
-    if request.member_epoch == JOINS && known.is_none() {
+    if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH && known.is_none() {
         return join(draft, view, id, request.instance_id.as_ref());
     }
     if let Some(instance) = &request.instance_id {
@@ -199,10 +202,10 @@ fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<
         return Err(Rejection::new(ErrorCode::UnknownMemberId, message));
     };
     member.check_epoch(request.member_epoch, owned)?;
-    if request.member_epoch == JOINS && member.epoch() == LEAVES_FOR_NOW {
+    if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH && member.epoch() == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         // A static member that left temporarily rejoins with the same member id.
         let current = member.current.clone();
-        start_over(draft, id, current.as_deref());
+        reset_member_epoch(draft, id, current.as_deref());
     }
     Ok(())
 }
@@ -216,8 +219,8 @@ pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Rejection {
 /// left temporarily or uses the classic protocol.
 fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
-    let Some((holder, member)) = place else { return check_space(draft, view) };
-    if !member.is_classic() && member.epoch() != LEAVES_FOR_NOW {
+    let Some((holder, member)) = place else { return check_group_size(draft, view) };
+    if !member.is_classic() && member.epoch() != LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         let instance = instance.map_or("", |instance| instance.as_str());
         let message = format!(
             "Static member {id} with instance id {instance} cannot join the group because the instance id is owned by {holder} \
@@ -230,7 +233,7 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
     Ok(())
 }
 
-pub(super) fn check_space(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result<(), Rejection> {
+pub(super) fn check_group_size(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result<(), Rejection> {
     let max = view.config.consumer.max_size;
     if draft.group.size() < max {
         return Ok(());
@@ -245,11 +248,11 @@ pub(super) fn replace(draft: &mut Draft<'_>, old_id: &Str, new_id: &Str) {
     draft.remove_records(old_id);
     draft.write(Change::Subscription(new_id.clone(), old.subscription));
     draft.write(Change::Target(new_id.clone(), old.target));
-    start_over(draft, new_id, old.current.as_deref());
+    reset_member_epoch(draft, new_id, old.current.as_deref());
 }
 
 /// Resets the member epoch to 0. The member keeps its partitions.
-fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
+fn reset_member_epoch(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });
 }
@@ -259,10 +262,10 @@ fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
 fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let before = draft.group.member(beat.member_id).and_then(|member| member.subscription.clone());
-    if before.as_deref().is_some_and(|before| says_nothing_new(before, beat)) {
+    if before.as_deref().is_some_and(|before| is_member_unchanged(before, beat)) {
         return false;
     }
-    let mut after = before.as_deref().cloned().unwrap_or_else(nothing_known);
+    let mut after = before.as_deref().cloned().unwrap_or_else(empty_member_metadata);
     let given = |text: &Option<Str>| text.as_ref().map(Str::detached);
     after.instance_id = given(&request.instance_id).or(after.instance_id);
     after.rack_id = given(&request.rack_id).or(after.rack_id);
@@ -285,7 +288,7 @@ fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
 }
 
 /// The initial metadata of a new member, with all optional fields unset.
-pub(super) fn nothing_known() -> ConsumerGroupMemberMetadataValue {
+pub(super) fn empty_member_metadata() -> ConsumerGroupMemberMetadataValue {
     ConsumerGroupMemberMetadataValue {
         instance_id: None,
         rack_id: None,
@@ -297,7 +300,7 @@ pub(super) fn nothing_known() -> ConsumerGroupMemberMetadataValue {
 
 /// Whether the heartbeat changes nothing about the member. That is the common case, and saves
 /// copying long subscriptions.
-fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: MemberHeartbeat<'_>) -> bool {
+fn is_member_unchanged(before: &ConsumerGroupMemberMetadataValue, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let texts = [&request.instance_id, &request.rack_id, &request.server_assignor, &request.subscribed_topic_regex];
     texts.iter().all(|text| text.is_none())

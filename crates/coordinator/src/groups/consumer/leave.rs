@@ -6,7 +6,7 @@ use raftsman_types::ErrorCode;
 use super::Rejection;
 use super::draft::Draft;
 use super::heartbeat::fenced;
-use crate::groups::state::consumer::{Current, Held, LEAVES_FOR_NOW, MemberState};
+use crate::groups::state::consumer::{Current, Held, LEAVE_GROUP_STATIC_MEMBER_EPOCH, MemberState};
 
 /// Handles a leave request. A static member that leaves temporarily keeps its partitions until its session expires.
 pub(in crate::groups) fn leave(
@@ -27,9 +27,14 @@ pub(in crate::groups) fn leave(
         let message = format!("Member {id} is not a member of group {}.", draft.id);
         return Err(Rejection::new(ErrorCode::UnknownMemberId, message));
     };
-    if request.member_epoch == LEAVES_FOR_NOW {
+    if request.member_epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         let current = member.current.as_deref().cloned().unwrap_or_default();
-        let away = Current { epoch: LEAVES_FOR_NOW, state: MemberState::Stable, revoking: Held::new(), ..current };
+        let away = Current {
+            epoch: LEAVE_GROUP_STATIC_MEMBER_EPOCH,
+            state: MemberState::Stable,
+            revoking: Held::new(),
+            ..current
+        };
         draft.set_current(&id.detached(), away);
     } else {
         draft.remove(&[id.detached()]);

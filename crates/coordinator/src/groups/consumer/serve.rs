@@ -13,20 +13,20 @@ use rand::Rng;
 use super::check::check_heartbeat;
 use super::classic_members::supports;
 use super::draft::{DecisionInputs, Draft};
-use super::heartbeat::{MemberHeartbeat, assignment, beat, is_other, wanted_interval};
+use super::heartbeat::{MemberHeartbeat, apply_heartbeat, assignment, is_other, wanted_interval};
 use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
 use super::{Rejection, upgrade};
 use crate::groups::classic::Group;
-use crate::groups::state::consumer::{Change, ConsumerGroup, JOINS, Member};
+use crate::groups::state::consumer::{Change, ConsumerGroup, JOIN_GROUP_MEMBER_EPOCH, Member};
 use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
 /// The delay before checking that a timed-out member is gone. A removal that the log rejected is retried, because the
 /// member would otherwise keep its partitions forever.
-const CHECKED_AFTER: Duration = Duration::from_secs(1);
+const REMOVAL_RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Looks up a consumer group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn consumer_group<'a>(state: &'a State, group_id: &str) -> Option<&'a ConsumerGroup> {
@@ -50,13 +50,13 @@ impl Groups {
         caller: &Subscriber,
         rng: &mut dyn Rng,
     ) {
-        let reply = self.take_heartbeat(ctx, origin, request, caller, rng);
+        let reply = self.handle_consumer_heartbeat(ctx, origin, request, caller, rng);
         let reply =
             reply.unwrap_or_else(|rejection| rejected_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
     }
 
-    fn take_heartbeat(
+    fn handle_consumer_heartbeat(
         &mut self,
         ctx: &mut EventContext<'_>,
         origin: &Origin,
@@ -69,7 +69,7 @@ impl Groups {
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &image };
         let stored = consumer_group(ctx.state, group_id);
         check_heartbeat(ctx.config, origin.version, request, stored)?;
-        if request.member_epoch < JOINS {
+        if request.member_epoch < JOIN_GROUP_MEMBER_EPOCH {
             let mut draft = Draft::of(group_id, Some(stored.ok_or_else(|| not_found(group_id))?));
             let reply = leave(&mut draft, request)?;
             self.settle(ctx, draft);
@@ -77,13 +77,13 @@ impl Groups {
         }
         let mut draft = match stored {
             Some(group) => Draft::of(group_id, Some(group)),
-            None if request.member_epoch == JOINS => self.become_consumer_group(view, group_id)?,
+            None if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH => self.become_consumer_group(view, group_id)?,
             None => return Err(not_found(group_id)),
         };
         let member_id = if request.member_id.is_empty() { new_id(rng) } else { request.member_id.detached() };
         let before = draft.group.member(&member_id).cloned();
         let topics_changed = stored.is_none_or(|group| self.topics_may_differ(group_id, group));
-        let heard = MemberHeartbeat {
+        let heartbeat = MemberHeartbeat {
             request,
             member_id: &member_id,
             client_id: &origin.client_id,
@@ -92,7 +92,7 @@ impl Groups {
             topics_changed,
             hints: self.hints(group_id, &member_id),
         };
-        let mut reply = beat(&mut draft, view, heard)?;
+        let mut reply = apply_heartbeat(&mut draft, view, heartbeat)?;
         self.forget_orphans(&draft);
         if draft.has_checked_topics {
             self.topic_changes.mark_checked(&draft.id);
@@ -101,18 +101,19 @@ impl Groups {
         let of = MemberOf(&draft.id, &member_id);
         let now = ctx.now.monotonic;
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
-        let unnamed_since = self.unnamed_since(&draft, &member_id, request.topic_partitions.as_deref(), &reply, now);
+        let unacknowledged_since =
+            self.unacknowledged_since(&draft, &member_id, request.topic_partitions.as_deref(), &reply, now);
         let wanted = wanted_interval(&draft.group, view);
         let configured = ctx.config.consumer.heartbeat_interval(&image, group_id);
         reply.heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
-        self.member_timers.note_unnamed(of, unnamed_since);
+        self.member_timers.set_unacknowledged_since(of, unacknowledged_since);
         self.time_revocation(ctx, &draft, &member_id, before.as_ref());
         self.write_group(ctx, draft);
         Ok(reply)
     }
 
     /// Since when a member has been assigned partitions that its heartbeats do not list.
-    fn unnamed_since(
+    fn unacknowledged_since(
         &self,
         draft: &Draft<'_>,
         member_id: &Str,
@@ -129,7 +130,7 @@ impl Groups {
         }
         // The member may have missed our last response, so its list of owned partitions can be stale.
         match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
-            Some(response) => response.unnamed_since,
+            Some(response) => response.unacknowledged_since,
             None => named.map(|_| now),
         }
     }
@@ -148,7 +149,7 @@ impl Groups {
 
     /// Whether topics of the group may have changed since it last checked them.
     pub(super) fn topics_may_differ(&mut self, group_id: &str, group: &ConsumerGroup) -> bool {
-        self.topic_changes.concern(group_id, |names| group.reads_any(names))
+        self.topic_changes.needs_check(group_id, |names| group.reads_any(names))
     }
 
     /// Starts the rebalance timeout for a member that has to revoke partitions, or cancels it.
@@ -173,7 +174,7 @@ impl Groups {
     }
 
     /// Starts the timers of all members of a consumer group, with their full timeouts.
-    pub(in crate::groups) fn expect_members(
+    pub(in crate::groups) fn start_consumer_timers(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,
@@ -192,7 +193,7 @@ impl Groups {
     }
 
     /// Removes a member that has missed a deadline.
-    pub(in crate::groups) fn consumer_member_late(
+    pub(in crate::groups) fn expire_consumer_member(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,
@@ -218,7 +219,7 @@ impl Groups {
 
     /// Restarts the timer of a member that was just removed, in case the log rejects the removal.
     pub(in crate::groups) fn check_again(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, wait: Wait) {
-        self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, CHECKED_AFTER);
+        self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, REMOVAL_RETRY_BACKOFF);
     }
 
     /// Creates a consumer group. A classic group of the same name is upgraded with its members (KIP-848).
@@ -249,9 +250,9 @@ impl Groups {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return ctx.write(draft.records) };
         if classic.is_in_use() {
             ctx.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: false });
-            self.expect_members(ctx, &draft.id, &draft.group);
+            self.start_consumer_timers(ctx, &draft.id, &draft.group);
         }
-        classic.send_to_join(ctx);
+        classic.fail_pending_requests(ctx);
         classic.cancel_timers(ctx.deadlines);
         if ctx.state.group(&draft.id).is_some_and(|stored| stored.metadata.is_some()) {
             ctx.write_remembered(Record::Group { group: draft.id.clone(), value: None });
@@ -269,12 +270,12 @@ impl Groups {
         if !is_classic {
             return ctx.write(draft.records);
         }
-        self.become_classic_group(ctx, draft, None);
+        self.downgrade_to_classic_group(ctx, draft, None);
     }
 
     /// Downgrades the group if its last member of the new protocol is a static one that now joins with the classic
     /// protocol. This happens before the join is handled. Returns whether the group is now classic.
-    pub(in crate::groups) fn becomes_classic_group(
+    pub(in crate::groups) fn maybe_downgrade_on_join(
         &mut self,
         ctx: &mut EventContext<'_>,
         request: &JoinGroupRequest,
@@ -284,14 +285,14 @@ impl Groups {
         let Some((_, member)) = instance.and_then(|instance| group.static_member(instance)) else { return false };
         let are_others_classic = group.totals().classic + 1 == group.size();
         if !member.is_classic() && are_others_classic && supports(group, request) {
-            self.become_classic_group(ctx, Draft::of(&request.group_id, Some(group)), Some(request));
+            self.downgrade_to_classic_group(ctx, Draft::of(&request.group_id, Some(group)), Some(request));
         }
         self.classic.contains_key(&request.group_id)
     }
 
     /// Converts a consumer group to a classic one, unless the settings forbid it. The group then rebalances, except
     /// when a static member replaces its predecessor (`joining`): that member gets its response first.
-    fn become_classic_group(
+    fn downgrade_to_classic_group(
         &mut self,
         ctx: &mut EventContext<'_>,
         mut draft: Draft<'_>,

@@ -47,7 +47,7 @@ pub(in crate::groups) struct LastResponse {
     pub pace: Pace,
     /// When a consumer group member was sent partitions that it has not yet reported as owned. The member may have
     /// missed that response.
-    pub unnamed_since: Option<MonotonicTime>,
+    pub unacknowledged_since: Option<MonotonicTime>,
 }
 
 /// A group's id and a member's id.
@@ -86,14 +86,14 @@ impl MemberTimers {
         let pace = Pace::after(self.last_response(of).map(|response| response.pace), now, wanted, configured);
         let MemberOf(group, member) = of;
         let responses = self.last_responses.entry(group.clone()).or_default();
-        responses.entry(member.clone()).or_insert(LastResponse { pace, unnamed_since: None }).pace = pace;
+        responses.entry(member.clone()).or_insert(LastResponse { pace, unacknowledged_since: None }).pace = pace;
         pace.interval_ms()
     }
 
-    /// Sets [`LastResponse::unnamed_since`] of a member whose heartbeat was recorded.
-    pub fn note_unnamed(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
+    /// Sets [`LastResponse::unacknowledged_since`] of a member whose heartbeat was recorded.
+    pub fn set_unacknowledged_since(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
         if let Some(response) = self.last_responses.get_mut(group).and_then(|responses| responses.get_mut(member)) {
-            response.unnamed_since = since;
+            response.unacknowledged_since = since;
         }
     }
 

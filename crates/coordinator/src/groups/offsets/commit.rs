@@ -32,7 +32,7 @@ pub(crate) fn decide_commit(
 ) -> Outcome<OffsetCommitResponse> {
     let group = request.group_id.detached();
     let mut records = Vec::new();
-    let reply = respond(request, |topic, partition| {
+    let reply = build_response(request, |topic, partition| {
         let metadata = partition.committed_metadata.as_ref();
         // Kafka counts UTF-16 code units.
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
@@ -83,10 +83,10 @@ fn committed(
 
 /// The response to a commit that failed as a whole.
 pub(crate) fn rejected_commit(request: &OffsetCommitRequest, error: ErrorCode) -> OffsetCommitResponse {
-    respond(request, |_, _| error)
+    build_response(request, |_, _| error)
 }
 
-fn respond(
+fn build_response(
     request: &OffsetCommitRequest,
     mut each: impl FnMut(&OffsetCommitRequestTopic, &OffsetCommitRequestPartition) -> ErrorCode,
 ) -> OffsetCommitResponse {

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_group_forgets_by_its_own_rule() {
+    fn offset_expiry_depends_on_the_group_state() {
         let offsets = stored(&[("a", 0, -1), ("b", 5 * DAY, -1)], true);
         let subscribed = BTreeSet::from([Str::from("a")]);
         type Case<'a> = (i64, Retention<'a>, &'a [&'a str]);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_group_without_offsets_goes_at_once() {
+    fn an_empty_group_without_offsets_expires_immediately() {
         let bare = stored(&[], true);
         assert_eq!(expired(&bare, 1, &Retention::Empty { since_ms: 1 }), ["the group"]);
         assert!(expired(&bare, 1, &Retention::Kept).is_empty());

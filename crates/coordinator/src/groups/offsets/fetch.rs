@@ -19,7 +19,8 @@ pub(crate) fn fetch(state: &State, request: &OffsetFetchRequestGroup) -> OffsetF
             .iter()
             .map(|topic| {
                 let found = |partition| find(stored, &topic.name, topic.topic_id, partition);
-                let partitions = topic.partition_indexes.iter().map(|index| respond(*index, found(*index))).collect();
+                let partitions =
+                    topic.partition_indexes.iter().map(|index| partition_response(*index, found(*index))).collect();
                 OffsetFetchResponseTopics { topic_id: topic.topic_id, name: topic.name.clone(), partitions }
             })
             .collect(),
@@ -35,7 +36,7 @@ pub(crate) fn fetch_stable(stored: &Stored, request: &OffsetFetchRequestGroup) -
         for partition in &mut topic.partitions {
             let index = partition.partition_index;
             if stored.is_pending(&RecordKey::Offset(request.group_id.clone(), topic.name.clone(), index)) {
-                *partition = respond(index, None);
+                *partition = partition_response(index, None);
                 partition.error_code = ErrorCode::UnstableOffsetCommit.code();
             }
         }
@@ -65,12 +66,12 @@ fn all_topics(stored: &StoredGroup) -> Vec<OffsetFetchResponseTopics> {
         |(name, partitions): (&Str, &std::collections::BTreeMap<i32, OffsetCommitValue>)| OffsetFetchResponseTopics {
             topic_id: partitions.values().next().map(|value| value.topic_id).unwrap_or_default(),
             name: name.clone(),
-            partitions: partitions.iter().map(|(index, value)| respond(*index, Some(value))).collect(),
+            partitions: partitions.iter().map(|(index, value)| partition_response(*index, Some(value))).collect(),
         };
     stored.offsets.iter().map(topic).collect()
 }
 
-fn respond(partition_index: i32, found: Option<&OffsetCommitValue>) -> OffsetFetchResponsePartitions {
+fn partition_response(partition_index: i32, found: Option<&OffsetCommitValue>) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions {
         partition_index,
         committed_offset: found.map_or(NO_OFFSET, |value| value.offset),

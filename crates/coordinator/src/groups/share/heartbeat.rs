@@ -19,9 +19,9 @@ use crate::groups::state::share::{Assigned, ShareChange, ShareGroup, ShareMember
 use crate::runtime::Origin;
 
 /// The epoch with which a member joins.
-pub(super) const JOINS: i32 = 0;
+pub(super) const JOIN_GROUP_MEMBER_EPOCH: i32 = 0;
 /// The epoch with which a member leaves.
-pub(super) const LEAVES: i32 = -1;
+pub(super) const LEAVE_GROUP_MEMBER_EPOCH: i32 = -1;
 
 /// A share group as it will be once the records decided so far are in the log.
 #[derive(Debug)]
@@ -42,9 +42,11 @@ pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejectio
         "GroupId can't be empty."
     } else if request.rack_id.as_ref().is_some_and(|rack| is_blank(rack)) {
         "RackId can't be empty."
-    } else if request.member_epoch == JOINS && request.subscribed_topic_names.as_ref().is_none_or(Vec::is_empty) {
+    } else if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH
+        && request.subscribed_topic_names.as_ref().is_none_or(Vec::is_empty)
+    {
         "SubscribedTopicNames must be set in first request."
-    } else if request.member_epoch < LEAVES {
+    } else if request.member_epoch < LEAVE_GROUP_MEMBER_EPOCH {
         "MemberEpoch is invalid."
     } else {
         return Ok(());
@@ -61,7 +63,7 @@ impl Draft<'_> {
     /// Applies the heartbeat of a joining or existing member. Returns the assignment if the member may not have it yet.
     /// `interval` is the minimum time between two assignments, and `topics_differ` says whether the group's topics have
     /// changed.
-    pub fn beat(
+    pub fn apply_heartbeat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         origin: &Origin,
@@ -72,7 +74,7 @@ impl Draft<'_> {
         let id = &request.member_id;
         match self.group.member(id) {
             Some(member) => member.check_epoch(request.member_epoch)?,
-            None if request.member_epoch != JOINS => return Err(unknown(id, &self.id)),
+            None if request.member_epoch != JOIN_GROUP_MEMBER_EPOCH => return Err(unknown(id, &self.id)),
             None if self.group.size() >= max_size => {
                 let message = format!("The share group has reached its maximum capacity of {max_size} members.");
                 return Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message));
@@ -88,8 +90,9 @@ impl Draft<'_> {
         let epoch = self.group.assignment_epoch();
         let before = member.current.clone().unwrap_or_default();
         // A member that sends a full request or an earlier epoch may have missed the last response.
-        let says_all = request.member_epoch == JOINS || request.subscribed_topic_names.is_some();
-        let may_have_missed = says_all || request.member_epoch != before.epoch;
+        let is_full_request =
+            request.member_epoch == JOIN_GROUP_MEMBER_EPOCH || request.subscribed_topic_names.is_some();
+        let may_have_missed = is_full_request || request.member_epoch != before.epoch;
         if !may_have_missed && before.epoch == epoch && !self.is_behind() {
             // A member's target changes only with the assignment's epoch.
             return Ok(None);
@@ -244,7 +247,7 @@ impl ShareMember {
     fn check_epoch(&self, epoch: i32) -> Result<(), Rejection> {
         let known = self.epoch();
         let previous = self.current.as_ref().map_or(0, |current| current.previous_epoch);
-        if epoch == JOINS || epoch == known || epoch < known && epoch == previous {
+        if epoch == JOIN_GROUP_MEMBER_EPOCH || epoch == known || epoch < known && epoch == previous {
             return Ok(());
         }
         let relation = if epoch > known { "greater" } else { "smaller" };

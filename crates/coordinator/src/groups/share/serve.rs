@@ -7,7 +7,7 @@ use raftsman_protocol::messages::share_group_heartbeat::{
 };
 use raftsman_types::ErrorCode;
 
-use super::heartbeat::{Draft, LEAVES, check};
+use super::heartbeat::{Draft, LEAVE_GROUP_MEMBER_EPOCH, check};
 use super::rejected_share_description;
 use crate::groups::consumer::{MemberOf, Rejection, Wait};
 use crate::groups::consumer_protocol::Partitions;
@@ -40,13 +40,13 @@ impl Groups {
         origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
     ) {
-        let reply = self.take_share_heartbeat(ctx, origin, request);
+        let reply = self.handle_share_heartbeat(ctx, origin, request);
         let reply =
             reply.unwrap_or_else(|rejection| rejected_share_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
     }
 
-    fn take_share_heartbeat(
+    fn handle_share_heartbeat(
         &mut self,
         ctx: &mut EventContext<'_>,
         origin: &Origin,
@@ -73,12 +73,12 @@ impl Groups {
         let config = &ctx.config.share;
         let assignments = config.assignment_interval(&image, group_id);
         let topics_differ = self.share_topics_differ(&mut draft);
-        if request.member_epoch == LEAVES {
+        if request.member_epoch == LEAVE_GROUP_MEMBER_EPOCH {
             draft.remove(&request.member_id, assignments)?;
             ctx.write(draft.records);
             return Ok(response);
         }
-        let partitions = draft.beat(request, origin, config.max_size, assignments, topics_differ)?;
+        let partitions = draft.apply_heartbeat(request, origin, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
         let of = MemberOf(&draft.id, &member_id);
         let now = ctx.now.monotonic;
@@ -106,7 +106,7 @@ impl Groups {
     /// Rechecks the group's topics if any may have changed, and returns whether any has. `draft` must have no records
     /// yet.
     fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
-        if !draft.group.exists() || !self.topic_changes.concern(&draft.id, |names| draft.group.reads_any(names)) {
+        if !draft.group.exists() || !self.topic_changes.needs_check(&draft.id, |names| draft.group.reads_any(names)) {
             return false;
         }
         let differ = draft.check_topics();
@@ -117,7 +117,7 @@ impl Groups {
     }
 
     /// Starts the timers of all members of a share group, with their full timeouts.
-    pub(in crate::groups) fn expect_share_members(
+    pub(in crate::groups) fn start_share_timers(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,
@@ -131,7 +131,7 @@ impl Groups {
     }
 
     /// Removes a member whose session has ended.
-    pub(in crate::groups) fn share_session_ended(
+    pub(in crate::groups) fn expire_share_member(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,

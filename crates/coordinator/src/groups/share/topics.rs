@@ -24,7 +24,7 @@ use crate::groups::state::share::{ShareChange, ShareGroup};
 use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 
 /// The timeout after which a group retries the initialization of its partitions.
-const ASK_AGAIN: Duration = Duration::from_secs(10);
+const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Partitions that a share group reads from their first offsets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,21 +133,21 @@ impl Groups {
         if is_under_way || group.initializing().next().is_none() {
             return;
         }
-        self.share_initializations.insert(group_id.clone(), now + ASK_AGAIN);
+        self.share_initializations.insert(group_id.clone(), now + INITIALIZE_TIMEOUT);
         let asked = NewSharePartitions { group_id: group_id.clone(), partitions: group.initializing().collect() };
         ctx.call_if_written(Call::InitializeSharePartitions(asked));
     }
 
     /// Marks partitions as initialized, and bumps the group epoch unless an assignment is already pending. The next
     /// heartbeat retries the partitions that failed.
-    pub(in crate::groups) fn share_partitions_initialized(
+    pub(in crate::groups) fn on_share_partitions_initialized(
         &mut self,
         ctx: &mut EventContext<'_>,
         done: NewSharePartitions,
     ) {
         let NewSharePartitions { group_id, partitions } = done;
         self.share_initializations.remove(&group_id);
-        ctx.judge_by([Subject::Members(group_id.clone())]);
+        ctx.depend_on([Subject::Members(group_id.clone())]);
         let Some(group) = share_group(ctx.state, &group_id) else { return };
         let Some(known) = group.topics.as_deref() else { return };
         let done = BTreeSet::from_iter(partitions);

@@ -6,7 +6,7 @@ use raftsman_types::ErrorCode;
 
 use super::reconcile::owns_only;
 use crate::groups::consumer::{Committer, Rejection, check_known_epoch};
-use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
+use crate::groups::state::consumer::{JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, Tasks, inputs};
 
 /// The first version of OffsetCommit that tells an epoch from a generation.
@@ -32,17 +32,21 @@ pub(super) fn check_heartbeat(request: &StreamsGroupHeartbeatRequest) -> Result<
         return invalid("RackId can't be empty.");
     }
     match request.member_epoch {
-        JOINS if request.rebalance_timeout_ms == -1 => {
+        JOIN_GROUP_MEMBER_EPOCH if request.rebalance_timeout_ms == -1 => {
             return invalid("RebalanceTimeoutMs must be provided in first request.");
         }
-        JOINS if lists.iter().any(|list| list.as_ref().is_none_or(|tasks| !tasks.is_empty())) => {
+        JOIN_GROUP_MEMBER_EPOCH if lists.iter().any(|list| list.as_ref().is_none_or(|tasks| !tasks.is_empty())) => {
             return invalid("A member that joins has no tasks: the lists of tasks must be there and empty.");
         }
-        JOINS if request.topology.is_none() => return invalid("Topology must be non-null when (re-)joining."),
-        JOINS => {}
+        JOIN_GROUP_MEMBER_EPOCH if request.topology.is_none() => {
+            return invalid("Topology must be non-null when (re-)joining.");
+        }
+        JOIN_GROUP_MEMBER_EPOCH => {}
         _ if request.topology.is_some() => return invalid("Topology can only be provided when (re-)joining."),
-        LEAVES_FOR_NOW if request.instance_id.is_none() => return invalid("InstanceId can't be null."),
-        epoch if epoch < LEAVES_FOR_NOW => return invalid("MemberEpoch is invalid."),
+        LEAVE_GROUP_STATIC_MEMBER_EPOCH if request.instance_id.is_none() => {
+            return invalid("InstanceId can't be null.");
+        }
+        epoch if epoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH => return invalid("MemberEpoch is invalid."),
         _ => {}
     }
     if lists.iter().any(|list| list.is_some()) && lists.iter().any(|list| list.is_none()) {

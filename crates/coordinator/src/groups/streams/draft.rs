@@ -55,10 +55,10 @@ impl<'a> Draft<'a> {
     /// Removes a member. The others get its tasks with the next assignment.
     pub(super) fn remove(&mut self, member_id: &Str) {
         self.remove_records(member_id);
-        self.raise_epoch();
+        self.bump_epoch();
     }
 
-    pub(super) fn raise_epoch(&mut self) {
+    pub(super) fn bump_epoch(&mut self) {
         let last = self.group.epoch.clone().unwrap_or_default();
         self.write(Change::Epoch(Some(StreamsGroupMetadataValue { epoch: last.epoch + 1, ..last })));
     }

@@ -16,12 +16,12 @@ use super::topology::{TOPICS_IN_MESSAGES, TopologyError};
 use super::{Draft, check, describe, endpoints};
 use crate::groups::consumer::{DecisionInputs, Rejection};
 use crate::groups::pace::{calming_interval, settling_interval};
-use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
+use crate::groups::state::consumer::{JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use crate::groups::state::streams::{Change, Current, Held, Member, Role, StreamsGroup, Tasks, of_role};
 use crate::runtime::Now;
 
 /// The maximum interval between task offset reports of a member with warm-up tasks.
-const WARMING_REPORTS: Duration = Duration::from_secs(1);
+const MAX_WARMUP_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Kafka's status codes in a StreamsGroupHeartbeat response.
 #[derive(Debug, Clone, Copy)]
@@ -60,7 +60,7 @@ impl<'a> MemberHeartbeat<'a> {
 
 /// The response to a heartbeat, and the internal topics that are missing.
 #[derive(Debug)]
-pub(super) struct Taken {
+pub(super) struct HeartbeatOutcome {
     /// The response without its heartbeat interval, which also depends on how punctual the member is.
     pub response: StreamsGroupHeartbeatResponse,
     pub wanted_interval: Duration,
@@ -69,19 +69,20 @@ pub(super) struct Taken {
 }
 
 /// Applies a heartbeat: stores what has changed, computes a new target assignment if needed, and reconciles the member.
-pub(super) fn beat(
+pub(super) fn apply_heartbeat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     beat: MemberHeartbeat<'_>,
-) -> Result<Taken, Rejection> {
+) -> Result<HeartbeatOutcome, Rejection> {
     let request = beat.request;
     let id = &beat.request.member_id.detached();
     let owned = check::owned(request);
     admit(draft, view, request, owned.as_ref())?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    let has_new_topology = note_topology(draft, request)?;
+    let has_new_topology = update_topology(draft, request)?;
     let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &draft.id);
-    let has_changed = note_member(draft, beat) || has_new_topology || has_warmed_up(&draft.group, beat, acceptable_lag);
+    let has_changed =
+        update_member(draft, beat) || has_new_topology || has_warmed_up(&draft.group, beat, acceptable_lag);
     let known = beat.survey.filter(|survey| survey.has_topology_of(&draft.group));
     let survey = known.map_or_else(|| Arc::new(Survey::of(&draft.group, view.image)), Arc::clone);
     if let Err(TopologyError::Invalid(message)) = &survey.plan {
@@ -134,7 +135,7 @@ pub(super) fn beat(
     response.partitions_by_user_endpoint =
         (request.endpoint_information_epoch != epoch).then(|| endpoints::find(&draft.group, view.image));
     let wanted_interval = wanted_interval(&draft.group, view.now, delay, !missing.is_empty());
-    Ok(Taken { response, wanted_interval, missing, survey })
+    Ok(HeartbeatOutcome { response, wanted_interval, missing, survey })
 }
 
 /// Whether one of the sender's warm-up tasks has caught up, and no assignment is pending that would make the task
@@ -149,7 +150,7 @@ fn has_warmed_up(group: &StreamsGroup, beat: MemberHeartbeat<'_>, acceptable_lag
 fn report_interval_ms(draft: &Draft<'_>, view: DecisionInputs<'_>, member_id: &str) -> i32 {
     let configured = view.config.streams.task_offset_interval(view.image, &draft.id);
     let is_warming = draft.group.member(member_id).is_some_and(|member| member.warmups().next().is_some());
-    let interval = if is_warming { configured.min(WARMING_REPORTS) } else { configured };
+    let interval = if is_warming { configured.min(MAX_WARMUP_REPORT_INTERVAL) } else { configured };
     i32::try_from(interval.as_millis()).unwrap_or(i32::MAX)
 }
 
@@ -244,15 +245,15 @@ fn admit(
     owned: Option<&Tasks>,
 ) -> Result<(), Rejection> {
     let id = &request.member_id;
-    if request.member_epoch == JOINS && draft.group.member(id).is_none() {
+    if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH && draft.group.member(id).is_none() {
         return join(draft, view, id, request.instance_id.as_ref());
     }
     let member = find(draft, id, request.instance_id.as_ref())?;
     member.check_epoch(request.member_epoch, owned)?;
-    if request.member_epoch == JOINS && member.epoch() == LEAVES_FOR_NOW {
+    if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH && member.epoch() == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         // A static member that left temporarily rejoins with the same member id.
         let current = member.current.clone();
-        start_over(draft, &id.detached(), current.as_deref());
+        reset_member_epoch(draft, &id.detached(), current.as_deref());
     }
     Ok(())
 }
@@ -286,7 +287,7 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
         let message = format!("The streams group has reached its maximum capacity of {max} members.");
         return Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message));
     };
-    if member.epoch() != LEAVES_FOR_NOW {
+    if member.epoch() != LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         let message =
             format!("Member {id} cannot join the group because its instance id is in use by member {holder}.");
         return Err(Rejection::new(ErrorCode::UnreleasedInstanceId, message));
@@ -297,12 +298,12 @@ fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Opt
     draft.remove_records(&holder);
     draft.write(Change::Member(id.clone(), old.metadata));
     draft.write(Change::Target(id.clone(), old.target));
-    start_over(draft, &id, old.current.as_deref());
+    reset_member_epoch(draft, &id, old.current.as_deref());
     Ok(())
 }
 
 /// Resets the member epoch to 0. The member keeps its tasks.
-fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
+fn reset_member_epoch(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });
 }
@@ -314,10 +315,13 @@ pub(super) fn leave(
 ) -> Result<StreamsGroupHeartbeatResponse, Rejection> {
     let id = request.member_id.detached();
     let member = find(draft, &id, request.instance_id.as_ref())?;
-    if request.member_epoch == LEAVES_FOR_NOW {
+    if request.member_epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
         let current = member.current.as_deref().cloned().unwrap_or_default();
         let state = crate::groups::state::consumer::MemberState::Stable;
-        draft.set_current(&id, Current { epoch: LEAVES_FOR_NOW, state, revoking: Held::new(), ..current });
+        draft.set_current(
+            &id,
+            Current { epoch: LEAVE_GROUP_STATIC_MEMBER_EPOCH, state, revoking: Held::new(), ..current },
+        );
     } else {
         draft.remove(&id);
     }
@@ -331,7 +335,7 @@ pub(super) fn leave(
 
 /// Stores a joining member's topology, and returns whether it has changed. The topology can change only while the group
 /// has no other members.
-fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<bool, Rejection> {
+fn update_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) -> Result<bool, Rejection> {
     let Some(asked) = request.topology.as_ref().map(describe::stored_topology) else { return Ok(false) };
     let is_alone = draft.group.members().all(|(id, _)| *id == request.member_id);
     match draft.group.topology.as_deref() {
@@ -349,7 +353,7 @@ fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) 
 
 /// Stores the member metadata from the request; omitted fields keep their values. Returns whether the change requires a
 /// new assignment.
-fn note_member(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
+fn update_member(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let id = &beat.request.member_id.detached();
     let before = draft.group.member(id).and_then(|member| member.metadata.clone());

@@ -38,7 +38,7 @@ pub(in crate::groups) fn decide_outdated_tasks(
             }
         }
         if !draft.records.is_empty() {
-            draft.raise_epoch();
+            draft.bump_epoch();
         }
         records.extend(draft.records);
     }
@@ -54,7 +54,7 @@ mod tests {
     use crate::groups::state::streams::{Change, Held, Task, Tasks};
 
     #[test]
-    fn a_mark_that_an_earlier_version_left_on_a_stable_member_goes() {
+    fn an_outdated_task_of_a_stable_member_is_revoked_and_reassigned() {
         let id = Str::from("a");
         let task = Task { role: Role::Active, subtopology: "0".into(), partition: 0 };
         let tasks = Tasks::from([task.clone()]);

@@ -10,10 +10,10 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use super::check::check_heartbeat;
-use super::heartbeat::{MemberHeartbeat, beat, leave, report_forbidden, shutdown_status};
+use super::heartbeat::{MemberHeartbeat, apply_heartbeat, leave, report_forbidden, shutdown_status};
 use super::{Draft, TopicsToCreate, rejected_description};
 use crate::groups::consumer::{DecisionInputs, MemberOf, Rejection, Wait, consumer_group};
-use crate::groups::state::consumer::JOINS;
+use crate::groups::state::consumer::JOIN_GROUP_MEMBER_EPOCH;
 use crate::groups::state::streams::{Member, StreamsGroup};
 use crate::groups::{Call, EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
@@ -51,18 +51,18 @@ impl Groups {
         request: &StreamsGroupHeartbeatRequest,
         creator: &Subscriber,
     ) {
-        let taken = match check_heartbeat(request) {
-            Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(ctx, request),
-            Ok(()) => self.take_streams_heartbeat(ctx, origin, request, creator),
+        let outcome = match check_heartbeat(request) {
+            Ok(()) if request.member_epoch < JOIN_GROUP_MEMBER_EPOCH => self.leave_streams_group(ctx, request),
+            Ok(()) => self.handle_streams_heartbeat(ctx, origin, request, creator),
             Err(rejection) => Err(rejection),
         };
         let reply =
-            taken.unwrap_or_else(|rejection| rejected_heartbeat(rejection.code, Some(rejection.message.into())));
+            outcome.unwrap_or_else(|rejection| rejected_heartbeat(rejection.code, Some(rejection.message.into())));
         ctx.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
     }
 
     // tidy: long because the steps of a heartbeat share one draft and read best in order
-    fn take_streams_heartbeat(
+    fn handle_streams_heartbeat(
         &mut self,
         ctx: &mut EventContext<'_>,
         origin: &Origin,
@@ -90,8 +90,8 @@ impl Groups {
         let mut progress = soft.and_then(|soft| soft.progress.get(&member_id)).cloned().unwrap_or_default();
         progress.update(request, before.as_ref(), now);
         let survey = soft.and_then(|soft| soft.survey.as_ref());
-        let survey = survey.filter(|survey| !self.topic_changes.concern(group_id, |names| survey.needs_any(names)));
-        let heard = MemberHeartbeat {
+        let survey = survey.filter(|survey| !self.topic_changes.needs_check(group_id, |names| survey.needs_any(names)));
+        let heartbeat = MemberHeartbeat {
             request,
             client_id: &origin.client_id,
             client_host: &origin.client_host,
@@ -101,35 +101,35 @@ impl Groups {
             others: soft.map(|soft| &soft.progress),
             survey,
         };
-        let taken = beat(&mut draft, view, heard)?;
-        let mut response = taken.response;
+        let outcome = apply_heartbeat(&mut draft, view, heartbeat)?;
+        let mut response = outcome.response;
         if origin.version == 0 {
             // Kafka does not send an interval to clients of that version either.
             response.task_offset_interval_ms = 0;
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();
         soft.first_assignment = first_assignment;
-        soft.survey = Some(taken.survey);
+        soft.survey = Some(outcome.survey);
         self.topic_changes.mark_checked(&draft.id);
         soft.progress.insert(member_id.clone(), progress);
         if let Some(asked_by) = soft.shutdown_asked_by(request.shutdown_application.then_some(&member_id)) {
             response.status.get_or_insert_default().push(shutdown_status(asked_by));
         }
-        let forbidden = not_creatable(&image, creator, &taken.missing);
+        let forbidden = not_creatable(&image, creator, &outcome.missing);
         report_forbidden(&mut response, &forbidden);
-        if taken.missing.is_empty() || !forbidden.is_empty() {
+        if outcome.missing.is_empty() || !forbidden.is_empty() {
             soft.failure = None;
         } else if soft.may_create(now) {
             let group_id = draft.id.clone();
             let creator = creator.caller.clone();
-            ctx.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
+            ctx.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: outcome.missing, creator }));
         }
         let session = ctx.config.streams.session_timeout(&image, group_id);
         let of = MemberOf(&draft.id, &member_id);
         let configured = ctx.config.streams.heartbeat_interval(&image, group_id);
         self.member_timers.restart(ctx.deadlines, of, Wait::Session, now, session);
         response.heartbeat_interval_ms =
-            self.member_timers.next_interval_ms(of, now, taken.wanted_interval, configured);
+            self.member_timers.next_interval_ms(of, now, outcome.wanted_interval, configured);
         self.time_task_revocation(ctx, &draft, &member_id, before.as_ref());
         self.write_streams_group(ctx, draft);
         Ok(response)
@@ -149,7 +149,7 @@ impl Groups {
                 format!("Group {group_id} is not a streams group."),
             ));
         }
-        if request.member_epoch == JOINS { Ok(()) } else { Err(not_found(group_id)) }
+        if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH { Ok(()) } else { Err(not_found(group_id)) }
     }
 
     fn leave_streams_group(
@@ -164,13 +164,13 @@ impl Groups {
         if request.shutdown_application {
             self.streams.entry(draft.id.clone()).or_default().shutdown_asked_by(Some(&request.member_id));
         }
-        self.member_gone(&draft, &request.member_id);
+        self.forget_streams_member(&draft, &request.member_id);
         ctx.write(draft.records);
         Ok(response)
     }
 
     /// Forgets the in-memory state of a member, or of the whole group if it is empty now.
-    fn member_gone(&mut self, draft: &Draft<'_>, member_id: &Str) {
+    fn forget_streams_member(&mut self, draft: &Draft<'_>, member_id: &Str) {
         if draft.group.is_empty() {
             self.streams.remove(&draft.id);
         } else if let Some(soft) = self.streams.get_mut(&draft.id) {
@@ -199,7 +199,7 @@ impl Groups {
     }
 
     /// Starts the timers of all members of a streams group, with their full timeouts.
-    pub(in crate::groups) fn expect_streams_members(
+    pub(in crate::groups) fn start_streams_timers(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,
@@ -217,7 +217,7 @@ impl Groups {
     }
 
     /// Removes a member that has missed a deadline.
-    pub(in crate::groups) fn streams_member_late(
+    pub(in crate::groups) fn expire_streams_member(
         &mut self,
         ctx: &mut EventContext<'_>,
         group_id: &Str,
@@ -234,7 +234,7 @@ impl Groups {
         ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(member_id);
-        self.member_gone(&draft, member_id);
+        self.forget_streams_member(&draft, member_id);
         ctx.write(draft.records);
         self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
@@ -271,14 +271,14 @@ impl Groups {
 
     /// Records whether internal topics were created. Members learn of it with their next
     /// heartbeats.
-    pub(in crate::groups) fn topics_created(
+    pub(in crate::groups) fn on_topics_created(
         &mut self,
         ctx: &EventContext<'_>,
         group_id: &Str,
         failure: Option<String>,
     ) {
         if let Some(soft) = self.streams.get_mut(group_id) {
-            soft.created(ctx.now.monotonic, failure);
+            soft.on_creation_result(ctx.now.monotonic, failure);
         }
     }
 }

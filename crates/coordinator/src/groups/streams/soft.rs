@@ -58,7 +58,7 @@ impl SoftState {
         may_create
     }
 
-    pub(super) fn created(&mut self, now: MonotonicTime, failure: Option<String>) {
+    pub(super) fn on_creation_result(&mut self, now: MonotonicTime, failure: Option<String>) {
         self.next_creation = now + PAUSE;
         self.failure = failure;
     }

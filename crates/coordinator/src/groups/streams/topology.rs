@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_in_the_way_is_named() {
+    fn topology_errors_name_their_cause() {
         let existing = [("in", 3), ("wide", 5), ("r", 4)];
         let cases: &[(&[&str], &str)] = &[
             (&["in none", "also"], "Source topics also, none are missing."),

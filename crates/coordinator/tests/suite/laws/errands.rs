@@ -84,7 +84,7 @@ impl Machine for Errands {
                 Some(Progress::Sent) => self.finish(ctx, &name, Some(result)),
                 // A transaction has already set the result.
                 Some(Progress::Done(earlier)) => {
-                    ctx.judge_by([name.clone()]);
+                    ctx.depend_on([name.clone()]);
                     self.reply_to_all(ctx, &name, Some(*earlier));
                 }
                 None => {}
@@ -109,7 +109,7 @@ impl Machine for Errands {
 
 impl Errands {
     fn run(&mut self, ctx: &mut EventContext<'_, Errands>, request: RequestId, name: &Str) {
-        ctx.judge_by([name.clone()]);
+        ctx.depend_on([name.clone()]);
         match ctx.state.get(name) {
             Some(Progress::Done(result)) => ctx.reply(request, Some(*result)),
             Some(Progress::Sent) => self.waiting.entry(name.clone()).or_default().push(request),

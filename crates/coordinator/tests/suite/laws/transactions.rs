@@ -22,7 +22,7 @@ fn result(bench: &BenchOf<Errands>) -> Option<Progress> {
 }
 
 #[test]
-fn another_broker_is_asked_once_the_reason_is_committed() {
+fn a_call_is_sent_after_its_records_are_committed() {
     let mut bench = bench();
     bench.commits = false;
     let (id, _) = bench.ask(0, "c", &Request::Run("a".into()));

@@ -32,7 +32,7 @@ impl Throttler for Unlimited {
 pub fn flush_and_checkpoint(log: &mut Log) {
     log.flush(NOW).expect("flushed");
     let recovery_point = log.recovery_point();
-    log.recovery_point_checkpointed(recovery_point).expect("noted");
+    log.on_recovery_point_checkpointed(recovery_point).expect("noted");
 }
 
 /// One compaction pass, as a cleaner thread runs it.
@@ -60,7 +60,7 @@ pub fn pass_with(
         }
         after_swap(log);
     }
-    log.compaction_finished(&compaction);
+    log.on_compaction_finished(&compaction);
     Ok(Some(compaction.stats()))
 }
 
@@ -198,7 +198,7 @@ fn tombstones_and_obsolete_markers_are_removed_after_delete_retention_ms() {
 }
 
 #[test]
-fn nothing_young_uncommitted_or_unsafe_is_touched() {
+fn compaction_skips_recent_uncommitted_and_uncheckpointed_records() {
     let mut rig = filled();
     let end = rig.log.log_end_offset();
     let due =
@@ -436,7 +436,7 @@ fn a_log_changed_during_a_compaction_rejects_its_result() {
             }
             assert_eq!(rig.file_names(".cleaned"), Vec::<String>::new());
             assert_eq!(rig.file_names(".swap"), Vec::<String>::new());
-            rig.log.compaction_finished(&compaction);
+            rig.log.on_compaction_finished(&compaction);
             rig.restart();
             rig.log.advance_log_start_offset(start, NOW).expect("advanced");
             assert_eq!(records(&rig.log), before);

@@ -16,7 +16,7 @@ fn filled() -> Rig {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(30, 2);
     rig.log.close(NOW).expect("closed");
-    rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+    rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
     rig
 }
 
@@ -53,7 +53,7 @@ fn a_raised_batch_offset_does_not_truncate_flushed_data() {
 
 /// Above the recovery point, the corrupt batch itself must be truncated, not the one after it.
 #[test]
-fn the_invalid_batch_is_cut_off_and_not_the_next_one() {
+fn truncation_starts_at_the_invalid_batch() {
     let mut rig = Rig::new(raftsman_log::LogConfig::default());
     rig.append_batches(5, 2);
     let at = 2 * batch_bytes(&rig);
@@ -168,7 +168,7 @@ fn a_lost_index_of_aborted_transactions_is_rebuilt() {
             rig.append(marker(5, 0, false), 0);
         }
         rig.log.close(NOW).expect("closed");
-        rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+        rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
         rig
     };
     let rig = with_transactions();
@@ -218,7 +218,7 @@ fn a_producer_snapshot_of_another_offset_is_ignored() {
         rig.append(producer_batch(7, 0, sequence, 1), 0);
     }
     rig.log.close(NOW).expect("closed");
-    rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+    rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
     let snapshots = rig.file_names(".snapshot");
     let (older, newest) = (&snapshots[0], snapshots.last().expect("snapshots"));
     assert!(snapshots.len() > 2);
@@ -238,7 +238,7 @@ fn a_followers_segments_are_contiguous_despite_gaps() {
             rig.log.append_as_follower(stored_batch(2, i * 7, 0), NOW).expect("appended");
         }
         rig.log.close(NOW).expect("closed");
-        rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+        rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
         rig
     };
     let mut rig = follower();
@@ -277,7 +277,7 @@ fn two_epochs(flushed: usize) -> Rig {
         rig.append(batch(1, i), i32::from(i >= 4));
         if i as usize + 1 == flushed {
             rig.log.flush(NOW).expect("flushed");
-            rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+            rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
         }
     }
     rig
@@ -376,7 +376,7 @@ fn a_swap_file_must_end_where_another_segment_begins() {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(30, 2);
     rig.log.flush(NOW).expect("flushed");
-    rig.log.recovery_point_checkpointed(20).expect("noted");
+    rig.log.on_recovery_point_checkpointed(20).expect("noted");
     let names = rig.file_names(".log");
     let size = rig.all()[0].size_in_bytes();
     for name in [&names[1], &names[names.len() - 2], &names[names.len() - 1]] {

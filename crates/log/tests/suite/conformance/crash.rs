@@ -43,7 +43,7 @@ fn script(rig: &mut Rig, ledger: &mut Ledger) -> Result<(), String> {
                 ledger.flushed();
                 // The directory's checkpoint is written before the log is notified.
                 ledger.recovery_point = rig.log.recovery_point();
-                rig.log.recovery_point_checkpointed(ledger.recovery_point).map_err(text)?;
+                rig.log.on_recovery_point_checkpointed(ledger.recovery_point).map_err(text)?;
             }
         }
         rig.log.assign_epoch_start(LeaderEpoch(round as i32 + 1), rig.log.log_end_offset()).map_err(text)?;
@@ -215,7 +215,7 @@ fn power_cut_while_recovering() {
                 rig.log.flush(NOW).expect("flushed");
                 ledger.flushed();
                 ledger.recovery_point = rig.log.recovery_point();
-                rig.log.recovery_point_checkpointed(ledger.recovery_point).expect("noted");
+                rig.log.on_recovery_point_checkpointed(ledger.recovery_point).expect("noted");
             }
         }
         rig.fs.crash_with(|_| Survival::Prefix(30));

@@ -120,7 +120,7 @@ fn checkpoint(rig: &mut Rig, directory: &LogDirectory, promised: &mut Promised) 
         directory.write_compacted_offsets(&only(now.compacted_upto)).map_err(|error| error.to_string())?;
         last.compacted_upto = now.compacted_upto;
     }
-    rig.log.recovery_point_checkpointed(now.recovery_point).map_err(|error| error.to_string())
+    rig.log.on_recovery_point_checkpointed(now.recovery_point).map_err(|error| error.to_string())
 }
 
 fn partition() -> TopicPartition {

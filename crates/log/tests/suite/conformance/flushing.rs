@@ -28,7 +28,7 @@ fn a_flush_covers_all_segments_since_the_last() {
     rig.append_batches(20, 2);
     assert!(rig.log.segment_count() > 3);
     let flushed = rig.log.flush(NOW).expect("flushed");
-    rig.log.recovery_point_checkpointed(flushed).expect("noted");
+    rig.log.on_recovery_point_checkpointed(flushed).expect("noted");
     assert_eq!(rig.log.flush(NOW).expect("flushed"), flushed);
     rig.fs.crash();
     let recovery = rig.open_again(false, rig.log.recovery_point());

@@ -12,7 +12,7 @@ fn filled() -> Rig {
 }
 
 /// The results of all lookups a reader can make.
-fn responds(rig: &Rig) -> Vec<(Offset, Offset)> {
+fn lookup_results(rig: &Rig) -> Vec<(Offset, Offset)> {
     let log = &rig.log;
     let mut responses = Vec::new();
     for from in 0..log.log_end_offset() {
@@ -32,7 +32,7 @@ fn responds(rig: &Rig) -> Vec<(Offset, Offset)> {
 fn lookups_find_every_offset_and_timestamp() {
     let rig = filled();
     assert!(rig.log.segment_count() > 5);
-    for (i, (base, next)) in responds(&rig).into_iter().step_by(2).take(120).enumerate() {
+    for (i, (base, next)) in lookup_results(&rig).into_iter().step_by(2).take(120).enumerate() {
         let expected = i as i64 / 3 * 3;
         assert_eq!((base, next), (expected, expected + 3));
     }
@@ -41,7 +41,7 @@ fn lookups_find_every_offset_and_timestamp() {
 #[test]
 fn corrupt_indexes_are_detected_and_rebuilt() {
     let good = filled();
-    let expected = responds(&good);
+    let expected = lookup_results(&good);
     let names: Vec<String> = ["index", "timeindex"].iter().flat_map(|suffix| good.file_names(suffix)).collect();
     assert!(names.len() > 10);
     type Corruption = fn(Vec<u8>) -> Option<Vec<u8>>;
@@ -77,19 +77,19 @@ fn corrupt_indexes_are_detected_and_rebuilt() {
                 }
             }
             rig.open_again(true, rig.log.recovery_point());
-            assert!(responds(&rig) == expected, "{name} {what}");
+            assert!(lookup_results(&rig) == expected, "{name} {what}");
             // The second start must find valid indexes.
             let rebuilt = rig.restart();
             assert_eq!(rebuilt.rebuilt_indexes, 0, "{name} {what}");
-            assert!(responds(&rig) == expected, "{name} {what}, later");
+            assert!(lookup_results(&rig) == expected, "{name} {what}, later");
         }
     }
 }
 
 #[test]
-fn the_index_of_another_segment_is_not_believed() {
+fn the_index_of_another_segment_is_ignored() {
     let mut rig = filled();
-    let expected = responds(&rig);
+    let expected = lookup_results(&rig);
     for suffix in [".index", ".timeindex"] {
         let names = rig.file_names(suffix);
         let (first, last) = (rig.content(&names[0]), rig.content(&names[names.len() - 2]));
@@ -97,7 +97,7 @@ fn the_index_of_another_segment_is_not_believed() {
         rig.replace(&names[names.len() - 2], &first);
     }
     rig.open_again(true, rig.log.recovery_point());
-    assert!(responds(&rig) == expected);
+    assert!(lookup_results(&rig) == expected);
 }
 
 #[test]

@@ -179,7 +179,7 @@ impl World {
     fn compact(&mut self) -> Outcome {
         let replica = &mut self.replicas[1];
         replica.checkpointed = replica.log.flush(NOW)?;
-        replica.log.recovery_point_checkpointed(replica.checkpointed)?;
+        replica.log.on_recovery_point_checkpointed(replica.checkpointed)?;
         pass(&mut replica.log, limits(), NOW)?;
         Ok(())
     }

@@ -178,7 +178,7 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step, seed: i64) {
         Step::Flush | Step::BeginFlush | Step::FinishFlush | Step::WriteOut => flush(rig, model, step),
         Step::Checkpoint => {
             model.checkpointed = rig.log.recovery_point();
-            rig.log.recovery_point_checkpointed(model.checkpointed).expect("noted");
+            rig.log.on_recovery_point_checkpointed(model.checkpointed).expect("noted");
         }
         Step::Release => {
             rig.log.release_files();

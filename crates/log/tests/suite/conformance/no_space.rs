@@ -144,7 +144,7 @@ fn changes() -> Vec<Change> {
                 rig.log.flush(NOW).expect("flushed");
                 rig
             },
-            |rig| as_text(rig.log.recovery_point_checkpointed(rig.log.recovery_point())),
+            |rig| as_text(rig.log.on_recovery_point_checkpointed(rig.log.recovery_point())),
         ),
         Change {
             name: "compact",

@@ -29,7 +29,7 @@ fn every_call_gives_the_first_error() {
         log.close(NOW).expect_err("offline").to_string(),
         log.offset_for_timestamp(0).expect_err("offline").to_string(),
         log.max_timestamp().expect_err("offline").to_string(),
-        log.recovery_point_checkpointed(0).expect_err("offline").to_string(),
+        log.on_recovery_point_checkpointed(0).expect_err("offline").to_string(),
     ];
     assert!(later.iter().all(|error| *error == first), "{first}: {later:?}");
     assert_eq!(rig.log.log_end_offset(), 6);
@@ -68,7 +68,7 @@ fn any_failed_change_takes_the_log_offline() {
 }
 
 #[test]
-fn rejected_batches_do_not_take_it_offline() {
+fn rejected_batches_do_not_take_the_log_offline() {
     let mut rig = Rig::new(raftsman_log::LogConfig { max_message_bytes: 200, ..small_segments() });
     let error = rig.log.append_as_leader(batch(20, 0), LeaderEpoch(0), NOW).expect_err("too large");
     assert_eq!(error.error_code(), raftsman_types::ErrorCode::MessageTooLarge);

@@ -151,7 +151,7 @@ fn a_full_disk_leaves_the_segment_as_it_is() {
 }
 
 #[test]
-fn a_broken_old_message_is_cut_off_only_if_it_was_not_flushed() {
+fn a_corrupt_legacy_message_is_truncated_only_if_unflushed() {
     let mut rig = old_log();
     let mut messages = old(LegacyFormat::V1, Compression::None, 16..20);
     *messages.last_mut().unwrap() ^= 1;

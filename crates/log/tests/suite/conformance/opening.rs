@@ -69,7 +69,7 @@ fn the_high_watermark_of_an_earlier_partition_of_the_same_name_is_not_believed()
     assert_eq!(known(&rig, 4), 0, "the checkpoint file was not written since the log was created");
     rig.open_again(false, 0);
     rig.log.flush(NOW).unwrap();
-    rig.log.recovery_point_checkpointed(6).unwrap();
+    rig.log.on_recovery_point_checkpointed(6).unwrap();
     rig.fs.kill();
     assert_eq!((known(&rig, 4), known(&rig, 100)), (4, 6));
 }

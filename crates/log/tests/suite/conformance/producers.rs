@@ -17,7 +17,7 @@ fn rejected(rig: &mut Rig, id: i64, epoch: i16, sequence: i32) -> AppendError {
 }
 
 #[test]
-fn repeats_of_the_last_five_get_the_first_offsets() {
+fn duplicates_of_the_last_five_batches_get_their_original_offsets() {
     let mut rig = Rig::new(LogConfig::default());
     for i in 0..7 {
         rig.append(batch(1, i), 0);
@@ -49,7 +49,7 @@ fn gaps_are_rejected_and_say_what_was_expected() {
 }
 
 #[test]
-fn sequences_go_on_at_zero_after_the_largest() {
+fn sequence_numbers_wrap_around_to_zero() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append(producer_batch(5, 0, i32::MAX - 1, 2), 0);
     rig.append(producer_batch(5, 0, 0, 1), 0);
@@ -294,7 +294,7 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset() {
     rig.fs.kill();
     rig.open_again(false, 0);
     assert_eq!(stable(&rig), expected, "after a crash");
-    rig.log.transactions_replicated(5);
+    rig.log.on_high_watermark_updated(5);
     assert_eq!(stable(&rig)[5..], expected[5..]);
     // The truncation removes one of two markers, and another marker then ends that transaction.
     rig.log.truncate_to(5).expect("truncated");
@@ -313,7 +313,7 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset_after_a_
         rig.append(transactional_batch(id, 0), 0);
         rig.append(end_transaction_marker(ProducerId(id), ProducerEpoch(0), committed, 0, NOW.0), 0);
     }
-    rig.log.transactions_replicated(2);
+    rig.log.on_high_watermark_updated(2);
     let check = |rig: &Rig, when| {
         let stable = [2, 3, 4, 5, 6].map(|offset| rig.log.last_stable_offset_below(offset));
         assert_eq!(stable, [2, 2, 4, 4, 6], "{when}");
@@ -330,7 +330,7 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset_after_a_
     check(&rig, "after a crash");
     rig.log.truncate_to(flushed - 1).expect("truncated");
     check(&rig, "after a truncation");
-    rig.log.transactions_replicated(flushed - 2);
+    rig.log.on_high_watermark_updated(flushed - 2);
     rig.restart();
     assert_eq!(rig.log.last_stable_offset_below(5), 5, "what was committed once stays so");
 }

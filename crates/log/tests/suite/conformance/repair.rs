@@ -22,7 +22,7 @@ fn filled() -> Rig {
         rig.append(batch(3, seed), i32::from(seed >= 16));
     }
     rig.log.flush(NOW).expect("flushed");
-    rig.log.recovery_point_checkpointed(END).expect("noted");
+    rig.log.on_recovery_point_checkpointed(END).expect("noted");
     rig.restart();
     assert_eq!((rig.log.segment_count(), rig.log.log_end_offset()), (4, END));
     rig

@@ -62,7 +62,7 @@ fn a_checkpointed_start_applies_only_to_the_same_log() {
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);
-    rig.log.recovery_point_checkpointed(20).expect("noted");
+    rig.log.on_recovery_point_checkpointed(20).expect("noted");
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("restored");
     assert_eq!(rig.log.log_start_offset(), 7);
@@ -72,7 +72,7 @@ fn a_checkpointed_start_applies_only_to_the_same_log() {
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);
-    rig.log.recovery_point_checkpointed(20).expect("noted");
+    rig.log.on_recovery_point_checkpointed(20).expect("noted");
     rig.restart();
     rig.log.restore_log_start_offset(50, NOW).expect("at most to the end");
     assert_eq!(rig.log.log_start_offset(), 20);
@@ -176,7 +176,7 @@ fn deleted_records_stay_deleted_after_an_interrupted_reset() {
             rig.append_batches(20, 2);
             rig.log.flush(NOW).expect("flushed");
             rig.log.advance_log_start_offset(START, NOW).expect("deleted");
-            rig.log.recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
+            rig.log.on_recovery_point_checkpointed(rig.log.recovery_point()).expect("noted");
             rig.log.flush(NOW).expect("flushed");
             let recovery_point = rig.log.recovery_point();
             rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::Error(ErrorKind::Other) });
@@ -231,7 +231,7 @@ fn deleted_records_stay_deleted_after_a_truncation_and_a_crash() {
     rig.log.flush(NOW).expect("flushed");
     rig.log.advance_log_start_offset(5, NOW).expect("deleted");
     let recovery_point = rig.log.recovery_point();
-    rig.log.recovery_point_checkpointed(recovery_point).expect("noted");
+    rig.log.on_recovery_point_checkpointed(recovery_point).expect("noted");
     rig.log.truncate_to(20).expect("truncated");
     rig.log.flush(NOW).expect("flushed");
     rig.fs.crash();

@@ -35,7 +35,7 @@ fn a_file_truncated_at_any_byte_keeps_its_complete_batches() {
 }
 
 #[test]
-fn a_last_batch_with_any_wrong_byte_is_cut_off() {
+fn a_last_batch_with_any_wrong_byte_is_truncated() {
     let (_, ends) = three_batches();
     for at in ends[2]..ends[3] {
         // Of the first 16 bytes the CRC covers none; the length and the offset are checked in other
@@ -54,7 +54,7 @@ fn a_last_batch_with_any_wrong_byte_is_cut_off() {
 }
 
 #[test]
-fn zeros_after_the_last_batch_are_cut_off() {
+fn zeros_after_the_last_batch_are_truncated() {
     for zeros in [1, 11, 12, 16, 17, 60, 61, 4096, 300_000] {
         let (mut rig, ends) = three_batches();
         rig.file(FIRST).set_length(ends[3] + zeros).expect("grown");
@@ -69,7 +69,7 @@ fn zeros_after_the_last_batch_are_cut_off() {
 fn corruption_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     let (mut rig, ends) = three_batches();
     rig.log.flush(NOW).expect("flushed");
-    rig.log.recovery_point_checkpointed(6).expect("noted");
+    rig.log.on_recovery_point_checkpointed(6).expect("noted");
     let mut content = rig.content(FIRST);
     content[ends[1] as usize + 70] ^= 1;
     rig.replace(FIRST, &content);
@@ -89,7 +89,7 @@ fn missing_flushed_data_is_reported() {
     for clean in [true, false] {
         let (mut rig, ends) = three_batches();
         rig.log.close(NOW).expect("closed");
-        rig.log.recovery_point_checkpointed(6).expect("noted");
+        rig.log.on_recovery_point_checkpointed(6).expect("noted");
         rig.file(FIRST).set_length(ends[2]).expect("cut");
         let error = rig.try_open(clean, 6).expect_err("damage");
         assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset: 4, .. }), "{error}");
@@ -110,7 +110,7 @@ fn a_missing_segment_is_reported_or_ends_the_log() {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(12, 2);
     rig.log.flush(NOW).expect("flushed");
-    rig.log.recovery_point_checkpointed(24).expect("noted");
+    rig.log.on_recovery_point_checkpointed(24).expect("noted");
     let logs = rig.file_names(".log");
     assert!(logs.len() >= 3, "{logs:?}");
     let middle: i64 = logs[1][..20].parse().expect("an offset");

@@ -162,7 +162,7 @@ impl Writer {
         self.directory.write_log_start_offsets(&of(self.log.log_start_offset())).expect("written");
         self.directory.write_compacted_offsets(&of(self.log.compacted_upto())).expect("written");
         self.directory.write_high_watermarks(&of(recovery_point)).expect("written");
-        self.log.recovery_point_checkpointed(recovery_point).expect("noted");
+        self.log.on_recovery_point_checkpointed(recovery_point).expect("noted");
     }
 
     fn finish(mut self, name: String, config: LogConfig, older: Files, end: End) -> World {
@@ -260,6 +260,6 @@ pub fn compact(log: &mut Log) -> Result<(), String> {
             return Err("refused".to_owned());
         }
     }
-    log.compaction_finished(&compaction);
+    log.on_compaction_finished(&compaction);
     Ok(())
 }

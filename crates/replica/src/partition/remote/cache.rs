@@ -20,27 +20,27 @@ use crate::partition::Partition;
 const KEPT_UNREAD: Duration = Duration::from_secs(5);
 pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
 /// A queued download is dropped unless it is requested again within this time.
-const ASKED_WITHIN: Duration = Duration::from_secs(5);
+const QUEUED_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_WAITING: usize = 20_000;
 /// The minimum size charged for a download, which also limits the number of concurrent downloads.
 const MIN_LOAD_BYTES: usize = 64 << 10;
 /// The memory overhead of a cache entry.
 const ENTRY_BYTES: usize = 512;
 /// The minimum cache size for manifests and indexes. A read needs a manifest, a page and an index at the same time.
-const MIN_SMALL_SHELF_BYTES: usize = 16 << 20;
+const MIN_SMALL_POOL_BYTES: usize = 16 << 20;
 
 type Key = (TopicIdPartition, Address);
 
 pub(crate) struct Cache {
-    blocks: Mutex<Shelf>,
+    blocks: Mutex<LruPool>,
     /// Manifests and indexes.
-    small: Mutex<Shelf>,
+    small: Mutex<LruPool>,
     /// Notifies its waiters when a load has ended.
     pub(super) loaded: Notify,
 }
 
 #[derive(Default)]
-struct Shelf {
+struct LruPool {
     limit: usize,
     /// The total size of the entries that are cached or being downloaded.
     bytes: usize,
@@ -68,9 +68,9 @@ struct Stored {
 
 impl Cache {
     pub fn new(limit: usize) -> Cache {
-        let shelf = |limit| Mutex::new(Shelf { limit, ..Shelf::default() });
-        let small = (limit / 4).max(MIN_SMALL_SHELF_BYTES);
-        Cache { blocks: shelf(limit.saturating_sub(small)), small: shelf(small), loaded: Notify::new() }
+        let pool = |limit| Mutex::new(LruPool { limit, ..LruPool::default() });
+        let small = (limit / 4).max(MIN_SMALL_POOL_BYTES);
+        Cache { blocks: pool(limit.saturating_sub(small)), small: pool(small), loaded: Notify::new() }
     }
 
     pub fn bytes(&self) -> usize {
@@ -85,8 +85,8 @@ impl Cache {
     /// Returns the object if it is cached. A block is then protected from eviction until `kept_until`.
     pub(super) fn get(&self, at: TopicIdPartition, address: &Address, kept_until: MonotonicTime) -> Option<Object> {
         let key = (at, address.clone());
-        let mut shelf = self.shelf(address).lock();
-        let Shelf { entries, by_use, uses, .. } = &mut *shelf;
+        let mut pool = self.pool(address).lock();
+        let LruPool { entries, by_use, uses, .. } = &mut *pool;
         let Some(Entry::Stored(stored)) = entries.get_mut(&key) else { return None };
         *uses += 1;
         by_use.remove(&std::mem::replace(&mut stored.last_use, *uses));
@@ -111,22 +111,22 @@ impl Cache {
         now: MonotonicTime,
     ) -> Result<bool, FetchError> {
         let key = (partition.at, address.clone());
-        let mut shelf = self.shelf(address).lock();
-        if let Some(&Entry::Stored(Stored { object: Err(error), .. })) = shelf.entries.get(&key) {
-            shelf.remove(&key);
+        let mut pool = self.pool(address).lock();
+        if let Some(&Entry::Stored(Stored { object: Err(error), .. })) = pool.entries.get(&key) {
+            pool.remove(&key);
             if !ahead {
                 return Err(error);
             }
         }
-        match shelf.entries.get_mut(&key) {
+        match pool.entries.get_mut(&key) {
             Some(Entry::Stored(_)) => return Ok(true),
             Some(Entry::Loading) => {}
             Some(Entry::Waiting { asked, is_ahead, .. }) => (*asked, *is_ahead) = (now, *is_ahead && ahead),
             None => {
-                if shelf.waiting.len() < MAX_WAITING {
+                if pool.waiting.len() < MAX_WAITING {
                     let entry = Entry::Waiting { partition: Arc::downgrade(partition), asked: now, is_ahead: ahead };
-                    shelf.entries.insert(key.clone(), entry);
-                    shelf.waiting.push_back(key);
+                    pool.entries.insert(key.clone(), entry);
+                    pool.waiting.push_back(key);
                 }
             }
         }
@@ -146,22 +146,22 @@ impl Cache {
     }
 
     pub(super) fn end_load(&self, key: Key, object: Result<Object, FetchError>, now: MonotonicTime) {
-        let mut shelf = self.shelf(&key.1).lock();
+        let mut pool = self.pool(&key.1).lock();
         let is_kept = matches!(object, Ok(Object::Block(_)));
         let least = if is_kept { MIN_LOAD_BYTES } else { 0 };
         let bytes = (object.as_ref().map_or(0, Object::memory) + ENTRY_BYTES).max(least);
-        shelf.loading_bytes -= load_bytes(&key.1);
-        shelf.bytes = shelf.bytes - load_bytes(&key.1) + bytes;
-        shelf.uses += 1;
-        let last_use = shelf.uses;
+        pool.loading_bytes -= load_bytes(&key.1);
+        pool.bytes = pool.bytes - load_bytes(&key.1) + bytes;
+        pool.uses += 1;
+        let last_use = pool.uses;
         let kept_until = if is_kept { now + KEPT_UNREAD } else { now };
-        shelf.by_use.insert(last_use, key.clone());
-        shelf.entries.insert(key, Entry::Stored(Stored { object, bytes, last_use, kept_until }));
-        drop(shelf);
+        pool.by_use.insert(last_use, key.clone());
+        pool.entries.insert(key, Entry::Stored(Stored { object, bytes, last_use, kept_until }));
+        drop(pool);
         self.loaded.notify_waiters();
     }
 
-    fn shelf(&self, address: &Address) -> &Mutex<Shelf> {
+    fn pool(&self, address: &Address) -> &Mutex<LruPool> {
         if address.block_bytes().is_some() { &self.blocks } else { &self.small }
     }
 }
@@ -170,7 +170,7 @@ fn load_bytes(address: &Address) -> usize {
     address.block_bytes().unwrap_or(0).max(MIN_LOAD_BYTES)
 }
 
-impl Shelf {
+impl LruPool {
     /// Adds the downloads that fit to `loads`, and the partitions whose queued downloads have expired to `left`.
     fn begin_loads(
         &mut self,
@@ -187,7 +187,7 @@ impl Shelf {
             // A block that is larger than the size limit is loaded alone.
             let fits = if *is_ahead { kept + bytes <= self.limit / 2 } else { kept == 0 || kept + bytes <= self.limit };
             match partition.upgrade() {
-                Some(partition) if now.since(*asked) > ASKED_WITHIN => left.push(partition),
+                Some(partition) if now.since(*asked) > QUEUED_LOAD_TIMEOUT => left.push(partition),
                 Some(partition) if fits => {
                     self.make_space(bytes, now);
                     kept += bytes;

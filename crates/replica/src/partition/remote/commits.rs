@@ -59,7 +59,7 @@ impl CommitBatch {
     }
 
     /// Requeues the changes that the controller has not accepted. Returns whether any change was accepted.
-    pub fn responded(self, remote: &Remote, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+    pub fn on_response(self, remote: &Remote, response: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
         let mut is_any_taken = false;
         for (index, (partition, request)) in self.0.into_iter().enumerate() {
             let why = match response.as_ref().map(|codes| codes.get(index)) {
@@ -126,7 +126,7 @@ impl Partition {
 
     /// Waits for what [`request_remote_start`](Self::request_remote_start) has begun. Returns the start of a
     /// tiered log, and `None` immediately for other logs.
-    pub async fn remote_start_moved(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
+    pub async fn wait_for_remote_start(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {
             true => Ok(state.tiered().map(|_| state.start())),

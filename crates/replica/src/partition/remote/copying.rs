@@ -304,7 +304,7 @@ impl Leader for CopyingLeader {
             state.log.reset_to(start).map_err(local)?;
             state.cuts += 1;
             state.high_watermark = start;
-            partition.log_start_uncertain(state);
+            partition.recheck_durable_log_start(state);
             Ok(())
         })
         .await
@@ -342,7 +342,7 @@ impl Leader for CopyingLeader {
                 state.log.append_marker(&marker, epoch, now).map_err(local)?;
             }
             state.high_watermark = state.log.flush(now).map_err(local)?;
-            state.log.transactions_replicated(state.high_watermark);
+            state.log.on_high_watermark_updated(state.high_watermark);
             Ok(())
         })
         .await

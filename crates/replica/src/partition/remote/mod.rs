@@ -126,10 +126,10 @@ impl RemoteState {
         self.is_restoring = false;
         self.pauses_compaction = false;
         self.has_searched = false;
-        self.changed();
+        self.mark_changed();
     }
 
-    pub fn changed(&mut self) {
+    pub fn mark_changed(&mut self) {
         self.waiters.clear();
     }
 }
@@ -140,7 +140,7 @@ impl Partition {
         let mut state = self.state.lock();
         if state.remote.log.as_ref() != log {
             state.remote.log = log.cloned();
-            state.remote.changed();
+            state.remote.mark_changed();
             self.follow_remote_start(&mut state);
             state.readers.wake();
         }
@@ -153,7 +153,7 @@ impl Partition {
             if let Err(error) = state.log.advance_log_start_offset(start, self.core.wall_time()) {
                 self.directory().log_failed(&self.core, &error);
             }
-            self.log_start_moved(state);
+            self.on_log_start_moved(state);
             self.queue_flush();
         }
     }
@@ -177,7 +177,7 @@ impl Partition {
             state.log.reset_to(next)?;
             state.cuts += 1;
             state.high_watermark = next;
-            self.log_start_uncertain(state);
+            self.recheck_durable_log_start(state);
             if start < end {
                 let example = || format!("{} from offsets {start}..{end} to {next}", self.name());
                 self.core.incident_in(self.at, Incident::RestartedAtRemoteEnd, example);

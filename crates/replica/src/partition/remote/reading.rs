@@ -164,7 +164,7 @@ impl Partition {
         };
         let object = loaded.map_err(|error| {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
-            self.load_failed(&address, &error)
+            self.on_load_error(&address, &error)
         });
         // A simulation has no runtime.
         if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {

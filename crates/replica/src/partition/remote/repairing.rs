@@ -20,7 +20,7 @@ impl Partition {
     }
 
     /// Reports an object whose load has failed, except in an outage, and returns the reader's error.
-    pub(super) fn load_failed(&self, address: &Address, error: &BucketError) -> FetchError {
+    pub(super) fn on_load_error(&self, address: &Address, error: &BucketError) -> FetchError {
         let offset = self.state.lock().tiered().map(|log| address.first_offset(log));
         let Some(offset) = offset.filter(|_| error.is_corruption()) else { return FetchError::Bucket };
         self.report_corrupt_object(offset, &error.to_string());

@@ -57,7 +57,7 @@ impl ControllerLink for Link {
 
     fn directory_offline(&self, _: DirectoryId) {}
 
-    fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
+    fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         self.places_named.fetch_add(1, Ordering::Relaxed);
         if at != AT {
             return;
@@ -101,7 +101,7 @@ impl Broker {
             let registration = raftsman_metadata::BrokerRegistration { directories, ..registration(1, epoch, 1) };
             image.brokers.insert(BrokerId(1), Arc::new(registration));
         });
-        self.replicas.manager().registered(epoch);
+        self.replicas.manager().on_registered(epoch);
         if self.image.partition(AT).is_some() {
             self.change_partition(|partition| partition.leader_epoch = partition.leader_epoch.next());
         }

@@ -43,7 +43,7 @@ fn time_limits_apply_to_any_timestamp() {
 }
 
 #[test]
-fn bytes_in_both_places_count_once() {
+fn retention_counts_bytes_that_are_local_and_remote_once() {
     let tiering = Tiering::start(1, &[TIERED[0], TIERED[1], ("segment.ms", "1")]);
     for time in 1..=4 {
         tiering.write(&[time]);

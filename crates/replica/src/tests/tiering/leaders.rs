@@ -78,7 +78,7 @@ fn copying_goes_on_after_a_move_to_another_disk() {
 }
 
 #[test]
-fn the_bucket_wins_over_an_unclean_leader() {
+fn the_remote_log_takes_precedence_over_an_unclean_leader() {
     for own_records in [&[][..], &[90, 91, 92]] {
         let mut tiering = Tiering::start(2, &TIERED[..2]);
         tiering.write(&[1]);

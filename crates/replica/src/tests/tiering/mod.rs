@@ -188,7 +188,7 @@ impl Tiering {
     fn delete_before(&self, offset: Offset) -> Result<Offset, DeleteRecordsError> {
         let manager = self.manager(self.leader);
         let deleted = manager.delete_records(AT, offset)?;
-        self.block_on(self.leader, async { manager.deleted(AT, deleted, Instant::now() + WAIT_TIMEOUT).await })
+        self.block_on(self.leader, async { manager.await_deletion(AT, deleted, Instant::now() + WAIT_TIMEOUT).await })
     }
 
     /// Fetches until the records have been loaded.
@@ -218,7 +218,7 @@ impl Tiering {
     }
 
     fn list(&self, timestamp: i64) -> Result<Offset, FetchError> {
-        let listed = self.manager(self.leader).listed(AT, timestamp, Isolation::ReadUncommitted, None);
+        let listed = self.manager(self.leader).await_list_offset(AT, timestamp, Isolation::ReadUncommitted, None);
         self.block_on(self.leader, listed).map(|listed| listed.offset)
     }
 

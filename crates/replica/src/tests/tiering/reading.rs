@@ -8,7 +8,7 @@ use super::{AT, TIERED, Tiering, await_condition, batches, read_at};
 use crate::{AppendOrigin, FetchError, FetchRead};
 
 #[test]
-fn both_parts_are_one_log() {
+fn consumers_read_remote_and_local_records_as_one_log() {
     let tiering = Tiering::start(2, &TIERED);
     assert_eq!([-2, -4, -5, -6].map(|at| tiering.list(at).unwrap()), [0, 0, -1, 0]);
     tiering.write_to_bucket(&[10, 11]);
@@ -86,7 +86,7 @@ fn epochs_that_only_the_bucket_has_end_where_they_did() {
 
 /// KAFKA-19530.
 #[test]
-fn a_dead_bucket_keeps_the_tail_readable_and_makes_no_consumer_jump() {
+fn an_object_storage_outage_keeps_local_records_readable_and_resets_no_consumer() {
     let tiering = Tiering::start(2, &TIERED);
     tiering.write_to_bucket(&[1]);
     tiering.fail(Some(""));

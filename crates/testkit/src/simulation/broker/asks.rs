@@ -84,7 +84,7 @@ impl Asks {
         })
     }
 
-    pub fn responded(&mut self, controller: i32) {
+    pub fn on_response(&mut self, controller: i32) {
         self.active = Some(controller);
     }
 
@@ -94,7 +94,7 @@ impl Asks {
 }
 
 impl BrokerProcess {
-    /// Sends a request to the active controller. The outcome is passed to `responded`.
+    /// Sends a request to the active controller. The outcome is passed to `on_response`.
     pub(super) fn ask(
         &mut self,
         request: Request,
@@ -145,10 +145,10 @@ impl BrokerProcess {
                 match response {
                     Ok(reply) => {
                         if let Some(Endpoint::Controller(controller)) = peer {
-                            self.asks.responded(controller);
+                            self.asks.on_response(controller);
                         }
                         self.asks.open.remove(&id).into_iter().for_each(|ask| {
-                            self.responded(ask.purpose, Ok(reply.clone()), env);
+                            self.on_response(ask.purpose, Ok(reply.clone()), env);
                         });
                     }
                     Err(NotDecided::Unknown) => self.no_response(id, connection, env),
@@ -178,7 +178,7 @@ impl BrokerProcess {
         } else if let Some(ask) = self.asks.open.remove(&id) {
             self.asks.connections.remove(&connection);
             self.asks.disproved();
-            self.responded(ask.purpose, Err(AskFailure::Unknown), env);
+            self.on_response(ask.purpose, Err(AskFailure::Unknown), env);
         }
     }
 
@@ -199,10 +199,10 @@ impl BrokerProcess {
         }
         self.asks.disproved();
         let failure = if ask.sent { AskFailure::Unknown } else { AskFailure::NotTaken };
-        self.responded(ask.purpose, Err(failure), env);
+        self.on_response(ask.purpose, Err(failure), env);
     }
 
-    fn responded(&mut self, purpose: AskPurpose, response: Result<Reply, AskFailure>, env: &mut Environment) {
+    fn on_response(&mut self, purpose: AskPurpose, response: Result<Reply, AskFailure>, env: &mut Environment) {
         match purpose {
             AskPurpose::Register => self.on_registration_response(response, env),
             AskPurpose::AlterPartition => self.on_isr_response(response),

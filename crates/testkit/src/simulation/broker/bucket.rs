@@ -107,7 +107,7 @@ impl BrokerProcess {
             Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
             Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
         };
-        self.bucket.is_waiting = !commit.responded(&response);
+        self.bucket.is_waiting = !commit.on_response(&response);
         if self.bucket.is_waiting {
             let pause = env.millis(20, 300);
             self.set_timer(env, pause, NodeTimer::CommitAgain);

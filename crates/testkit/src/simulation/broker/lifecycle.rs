@@ -127,7 +127,7 @@ impl BrokerProcess {
         env.trace.say(env.now(), || format!("broker {} registered: {registered:?}", self.setup.node));
         self.lifecycle.broker_epoch = registered.broker_epoch;
         self.lifecycle.registered = true;
-        self.replicas.manager().registered(registered.broker_epoch);
+        self.replicas.manager().on_registered(registered.broker_epoch);
         if !std::mem::replace(&mut self.lifecycle.heartbeats_run, true) {
             self.set_timer(env, HEARTBEAT, NodeTimer::Heartbeat);
         }
@@ -160,7 +160,7 @@ impl BrokerProcess {
                 match reply.error {
                     ErrorCode::None => {}
                     ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered => {
-                        self.replicas.manager().deposed();
+                        self.replicas.manager().on_deposed();
                         return self.register_again(connection, env);
                     }
                     _ => {
@@ -169,7 +169,7 @@ impl BrokerProcess {
                     }
                 }
                 if let Some(Endpoint::Controller(controller)) = env.peer(connection, self.me()) {
-                    self.asks.responded(controller);
+                    self.asks.on_response(controller);
                 }
                 if let Some(sent) = sent {
                     let response = HeartbeatOutcome {
@@ -177,7 +177,7 @@ impl BrokerProcess {
                         metadata_version: reply.metadata_version,
                         unclean_leader_election: Some(reply.unclean_leader_election),
                     };
-                    self.replicas.controller_heard(sent, &response);
+                    self.replicas.on_controller_response(sent, &response);
                 }
                 self.lifecycle.unfenced = !reply.fenced;
                 self.lifecycle.may_shut_down |= reply.may_shut_down;
@@ -299,7 +299,7 @@ impl BrokerProcess {
             Ok(_) | Err(AskFailure::Unknown) => Err(IsrChangeFailure::Unknown("no answer".to_owned())),
             Err(AskFailure::NotTaken) => Err(IsrChangeFailure::NotTaken("no active controller".to_owned())),
         };
-        request.responded(response);
+        request.on_response(response);
     }
 }
 

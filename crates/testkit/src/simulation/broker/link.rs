@@ -58,7 +58,7 @@ impl ControllerLink for ControllerOutbox {
         }
     }
 
-    fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
+    fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         if let Ok(mut said) = self.said.lock() {
             match actual == recorded {
                 true => said.places.remove(&at),

@@ -192,7 +192,7 @@ impl BrokerProcess {
         if self.markers.calls.get(&id).is_some_and(|call| call.open.is_empty())
             && let Some(MarkerCall { call, asked, outcomes, .. }) = self.markers.calls.remove(&id)
         {
-            self.transactions.coordinator.responded(call, CallResult::Markers(asked, outcomes));
+            self.transactions.coordinator.on_call_result(call, CallResult::Markers(asked, outcomes));
         }
     }
 }

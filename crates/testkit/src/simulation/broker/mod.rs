@@ -306,7 +306,7 @@ impl BrokerProcess {
             self.take_up_requests(env);
         } else if let EndEvent::Closed = what {
             if let Some(stream) = self.accepted.remove(&connection) {
-                stream.ended();
+                stream.on_end();
             }
             self.produces.retain(|produce| produce.connection != connection);
             self.rejected.remove(&connection);

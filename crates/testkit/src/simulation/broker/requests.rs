@@ -203,7 +203,7 @@ impl BrokerProcess {
                 }
                 Err(error) => {
                     let rejected = self.rejected.entry(connection).or_default();
-                    rejected.responded(&at, &header, Some(error.error_code()));
+                    rejected.record_result(&at, &header, Some(error.error_code()));
                     Some(ClientResponse::Produced(Err(error.error_code())))
                 }
             },
@@ -241,7 +241,7 @@ impl BrokerProcess {
             (Err(ErrorCode::OutOfOrderSequenceNumber), Some(error)) => Err(error),
             (appended, _) => appended,
         };
-        rejected.responded(&at, header, appended.err());
+        rejected.record_result(&at, header, appended.err());
         appended
     }
 
@@ -253,7 +253,7 @@ impl BrokerProcess {
                 CommitState::Committed => produced(produce.appended),
                 CommitState::Failed(error) => {
                     let rejected = self.rejected.entry(produce.connection).or_default();
-                    rejected.responded(&produce.at, &produce.batch, Some(error.error_code()));
+                    rejected.record_result(&produce.at, &produce.batch, Some(error.error_code()));
                     ClientResponse::Produced(Err(error.error_code()))
                 }
             };

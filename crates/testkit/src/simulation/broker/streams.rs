@@ -111,7 +111,7 @@ impl BrokerProcess {
             }
             EndEvent::Frame(Frame::Accepted) => {
                 out.stands = true;
-                stream.connected();
+                stream.on_connected();
             }
             EndEvent::Frame(Frame::ToFollower(frame)) => stream.receive(frame),
             EndEvent::Frame(_) => {}
@@ -179,7 +179,7 @@ impl LeaderConnection {
         self.connection = None;
         self.stands = false;
         if let Some(stream) = self.stream.take() {
-            stream.ended();
+            stream.on_end();
         }
     }
 }

@@ -166,7 +166,7 @@ impl BrokerProcess {
             Ok(ControllerReply::AllocateProducerIds(Ok(block))) => Ok(ProducerId(block.first_producer_id)),
             Ok(_) | Err(_) => Err(ErrorCode::CoordinatorNotAvailable),
         };
-        self.transactions.coordinator.responded(call, CallResult::ProducerId(transactional_id, given));
+        self.transactions.coordinator.on_call_result(call, CallResult::ProducerId(transactional_id, given));
     }
 
     pub(super) fn load_transactions(&mut self) {

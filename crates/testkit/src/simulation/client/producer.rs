@@ -143,7 +143,7 @@ impl Producer {
                 self.lost(&lost);
                 Ok(())
             }
-            ConnectionOutcome::Reply { correlation, response } => self.responded(correlation, response, context),
+            ConnectionOutcome::Reply { correlation, response } => self.on_response(correlation, response, context),
         };
         self.send(context);
         checked
@@ -310,7 +310,7 @@ impl Producer {
         }
     }
 
-    fn responded(&mut self, correlation: u64, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
+    fn on_response(&mut self, correlation: u64, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
         if self.asked_for_id == Some(correlation) {
             self.asked_for_id = None;
             if let ClientResponse::ProducerId(Ok(id)) = response {

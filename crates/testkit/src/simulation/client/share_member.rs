@@ -183,7 +183,7 @@ impl ShareMember {
                 let of_it = |(_, session): &(&i32, &LeaderSession)| session.asked == Some(correlation);
                 let Some(broker) = self.sessions.iter().find(of_it).map(|(broker, _)| *broker) else { return Ok(()) };
                 match response {
-                    ClientResponse::Share(Ok(reply)) => self.responded(broker, reply, context),
+                    ClientResponse::Share(Ok(reply)) => self.on_response(broker, reply, context),
                     _ => {
                         self.sessions.remove(&broker);
                         self.connections.refresh(context.env);
@@ -194,7 +194,7 @@ impl ShareMember {
         }
     }
 
-    fn responded(&mut self, broker: i32, response: ShareResponse, context: &mut ClientContext<'_>) -> Checked {
+    fn on_response(&mut self, broker: i32, response: ShareResponse, context: &mut ClientContext<'_>) -> Checked {
         let Some(session) = self.sessions.get_mut(&broker) else { return Ok(()) };
         (session.asked, session.epoch) = (None, session.epoch + 1);
         let acknowledged = response.acknowledged.iter().map(|(_, outcome)| outcome.is_err());

@@ -19,7 +19,7 @@ pub(super) async fn fetch_records(
 ) -> Result<Fetched, FetchError> {
     let mut reads = 0;
     loop {
-        let mut fetched = replicas.fetched(at, read).await?;
+        let mut fetched = replicas.await_fetch(at, read).await?;
         reads += 1;
         let last_empty = remove_empty(&mut fetched.chunks);
         let Some(last_empty) = last_empty.filter(|_| fetched.chunks.is_empty()) else { return Ok(fetched) };

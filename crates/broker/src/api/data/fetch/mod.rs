@@ -34,7 +34,7 @@ pub async fn handle(
     }
     let rack = std::mem::take(&mut request.rack_id);
     let space = ctx.quotas.fetch_space();
-    let terms = FetchParameters::new(ctx, &request, &rack, version, space.unwrap_or(0));
+    let params = FetchParameters::new(ctx, &request, &rack, version, space.unwrap_or(0));
     let mut fetch = match ctx.state.fetch_sessions.begin(&ctx.caller.principal, &mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
@@ -47,9 +47,9 @@ pub async fn handle(
     }
     let is_kept = fetch.is_kept();
     let mut memory = ctx.state.responses.reservation();
-    let mut responses = reading::read(ctx, &mut fetch.session, terms, is_kept, &mut memory).await;
+    let mut responses = reading::read(ctx, &mut fetch.session, params, is_kept, &mut memory).await;
     if let Some(format) = down_conversion::format_of(version) {
-        convert(ctx, &fetch.session.partitions, &mut responses, terms, format).await;
+        convert(ctx, &fetch.session.partitions, &mut responses, params, format).await;
     }
     let bytes = responses.values().flat_map(|response| &response.result).map(Fetched::bytes).sum();
     if let Err(pause) = ctx.quotas.admit_fetch(bytes) {
@@ -64,7 +64,7 @@ pub async fn handle(
         }
     }
     await_metadata(ctx, responses.values().filter_map(|response| response.result.as_ref().err().copied())).await;
-    Ok(HandlerResponse { memory: Some(memory), ..response::respond(ctx, fetch, responses, version).into() })
+    Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, version).into() })
 }
 
 /// A response without partitions tells clients that the fetch was throttled (KIP-219). The partitions that it leaves
@@ -79,19 +79,19 @@ async fn convert(
     ctx: &Context,
     partitions: &Partitions,
     responses: &mut PartitionReads,
-    terms: FetchParameters<'_>,
+    params: FetchParameters<'_>,
     format: LegacyFormat,
 ) {
-    let mut space = terms.bytes_max;
+    let mut space = params.bytes_max;
     for (number, PartitionRead { at, result, .. }) in responses {
         let (Some(at), Some(wanted), Ok(fetched)) = (*at, partitions.get(*number), &mut *result) else { continue };
-        let terms = down_conversion::Conversion {
+        let params = down_conversion::Conversion {
             format,
             first_offset: wanted.partition.fetch_offset,
             max_bytes: space.min(wanted.partition.partition_max_bytes.max(0) as usize),
-            isolation: terms.isolation,
+            isolation: params.isolation,
         };
-        match down_conversion::convert(ctx, at, std::mem::take(fetched), terms).await {
+        match down_conversion::convert(ctx, at, std::mem::take(fetched), params).await {
             Ok(converted) => {
                 space = space.saturating_sub(converted.bytes());
                 *fetched = converted;

@@ -23,7 +23,7 @@ const STORAGE_ERROR_FROM: i16 = 6;
 /// From this version on clients read from followers (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
 /// After reading this many bytes, a fetch yields to the other connections of its network thread.
-const BYTES_IN_A_ROW: usize = 512 << 10;
+const YIELD_AFTER_BYTES: usize = 512 << 10;
 /// How often a waiting fetch that holds records checks whether other requests need that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
@@ -96,13 +96,13 @@ struct Pass {
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
-    terms: FetchParameters<'_>,
+    params: FetchParameters<'_>,
     is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
     // Without a session, the first pass watches no partitions: each watch has a cost, and most requests never wait.
     let mut reader =
-        Reader { ctx, terms, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
+        Reader { ctx, params, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
     loop {
         for number in session.waiter.take_changed() {
             session.partitions.make_due(number);
@@ -110,16 +110,16 @@ pub(super) async fn read(
         reader.read_due(session).await;
         let pass = &reader.pass;
         reader.memory.keep(pass.bytes);
-        if pass.lacks_memory && pass.bytes == 0 && !pass.is_urgent && await_memory(reader.memory, terms.deadline).await
+        if pass.lacks_memory && pass.bytes == 0 && !pass.is_urgent && await_memory(reader.memory, params.deadline).await
         {
             continue;
         }
-        let is_enough = pass.is_urgent || pass.bytes >= terms.bytes_min || session.partitions.len() == 0;
+        let is_enough = pass.is_urgent || pass.bytes >= params.bytes_min || session.partitions.len() == 0;
         let holds_up_others = pass.bytes > 0 && ctx.state.responses.is_exhausted();
         // As in Kafka, a completed read from object storage does not wait for `fetch.min.bytes`.
         let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
         let now = Instant::now();
-        if is_enough || holds_up_others || is_complete || now >= terms.deadline {
+        if is_enough || holds_up_others || is_complete || now >= params.deadline {
             return reader.responses;
         }
         if !reader.watches {
@@ -128,7 +128,7 @@ pub(super) async fn read(
             continue;
         }
         // After the deadline the next pass is the last one.
-        let until = if pass.bytes > 0 { terms.deadline.min(now + MEMORY_CHECK) } else { terms.deadline };
+        let until = if pass.bytes > 0 { params.deadline.min(now + MEMORY_CHECK) } else { params.deadline };
         let _ = tokio::time::timeout_at(until, session.waiter.woken()).await;
     }
 }
@@ -136,7 +136,7 @@ pub(super) async fn read(
 /// Collects the records of one response. Each pass continues where the one before has stopped.
 struct Reader<'a> {
     ctx: &'a Context,
-    terms: FetchParameters<'a>,
+    params: FetchParameters<'a>,
     watches: bool,
     memory: &'a mut Reservation,
     responses: PartitionReads,
@@ -147,15 +147,15 @@ impl Reader<'_> {
     /// Reads each due partition once, within the limits. Partitions that are watched and have nothing more to read are
     /// not due any more. An incremental fetch stops reading when its response is full.
     async fn read_due(&mut self, session: &mut Session) {
-        let Reader { ctx, terms, .. } = *self;
+        let Reader { ctx, params, .. } = *self;
         self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
         // Only the first pass may stop early, because later passes have to recheck all earlier results.
-        let may_stop = terms.is_incremental && self.responses.is_empty();
+        let may_stop = params.is_incremental && self.responses.is_empty();
         let mut unfinished = Vec::new();
         let mut is_full = false;
         let mut bytes_at_last_pause = self.pass.bytes;
         while !is_full && let Some(number) = session.partitions.next_due() {
-            if self.pass.bytes >= bytes_at_last_pause + BYTES_IN_A_ROW {
+            if self.pass.bytes >= bytes_at_last_pause + YIELD_AFTER_BYTES {
                 bytes_at_last_pause = self.pass.bytes;
                 tokio::task::yield_now().await;
             }
@@ -170,18 +170,18 @@ impl Reader<'_> {
             let earlier = self.responses.remove(&number);
             let response = self.read_partition(at, partition, earlier).await;
             let pass = &mut self.pass;
-            if !(self.watches && response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, terms.isolation))) {
+            if !(self.watches && response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, params.isolation))) {
                 unfinished.push(number);
             }
             match &response.result {
                 Ok(fetched) => {
                     let bytes = fetched.bytes();
-                    let is_last = terms.bytes_max.saturating_sub(pass.bytes) <= limit_of(partition);
+                    let is_last = params.bytes_max.saturating_sub(pass.bytes) <= limit_of(partition);
                     pass.bytes += bytes;
                     pass.has_remote_records |= fetched.is_remote && bytes > 0;
                     pass.is_pending |= fetched.is_pending;
                     pass.is_urgent |= fetched.diverging.is_some() || response.nearest.is_some();
-                    let is_enough = response.is_full && is_last && pass.bytes >= terms.bytes_min;
+                    let is_enough = response.is_full && is_last && pass.bytes >= params.bytes_min;
                     is_full = may_stop && pass.bytes > 0 && (is_enough || pass.lacks_memory);
                 }
                 Err(_) => pass.is_urgent = true,
@@ -199,8 +199,8 @@ impl Reader<'_> {
         partition: &FetchPartition,
         earlier: Option<PartitionRead>,
     ) -> PartitionRead {
-        let Reader { ctx, terms, .. } = *self;
-        let nearest = at.ok().and_then(|at| nearest(ctx, at, partition.fetch_offset, terms.rack));
+        let Reader { ctx, params, .. } = *self;
+        let nearest = at.ok().and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
         let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at.ok());
         let was_full = is_continued && earlier.as_ref().is_some_and(|earlier| earlier.is_full);
         let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.chunks.is_empty());
@@ -232,16 +232,16 @@ impl Reader<'_> {
         earlier: Option<&Fetched>,
         response: &mut PartitionRead,
     ) -> Result<Fetched, ErrorCode> {
-        let Reader { ctx, terms, .. } = *self;
-        down_conversion::check(ctx, at, terms.version)?;
+        let Reader { ctx, params, .. } = *self;
+        down_conversion::check(ctx, at, params.version)?;
         let kept = earlier.map_or(0, Fetched::bytes);
         let may_read = response.nearest.is_none() && !response.is_full;
-        let space = terms.bytes_max.saturating_sub(self.pass.bytes + kept);
+        let space = params.bytes_max.saturating_sub(self.pass.bytes + kept);
         let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // A batch larger than every limit still has to be sent, or the consumer would be stuck
         // (KIP-74). In earlier versions this applies to each partition, because those consumers
         // do not rotate their partitions.
-        let is_first = self.pass.bytes == 0 || (terms.version < RESPONSE_LIMIT_FROM && space > 0);
+        let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
         let read = FetchRead {
@@ -250,11 +250,11 @@ impl Reader<'_> {
             last_fetched_epoch: epoch(partition.last_fetched_epoch).filter(|_| earlier.is_none()),
             max_bytes: allowed.min(wanted),
             at_least_one: needs_one && allowed > 0,
-            isolation: terms.isolation,
-            allows_follower: terms.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
+            isolation: params.isolation,
+            allows_follower: params.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
         };
         let fetched = read_reserved(self.memory, read, |read| fetch_records(&ctx.state.replicas, at, read)).await;
-        let (mut fetched, fits) = fetched.map_err(|error| as_known_in(terms.version, error.error_code()))?;
+        let (mut fetched, fits) = fetched.map_err(|error| error_for_version(params.version, error.error_code()))?;
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
         if !fits {
@@ -264,7 +264,7 @@ impl Reader<'_> {
         }
         let has_more = fetched.diverging.is_none()
             && !fetched.is_pending
-            && fetched.next_offset < fetched.end_for(terms.isolation);
+            && fetched.next_offset < fetched.end_for(params.isolation);
         // A read that would take a batch of any size and finds none has reached a gap in the log.
         let is_limited = has_more && !(fits && read.at_least_one && fetched.chunks.is_empty());
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
@@ -319,7 +319,7 @@ fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPar
 
 /// Replaces errors that this version does not know with NOT_LEADER_OR_FOLLOWER, so that the client refreshes its
 /// metadata.
-fn as_known_in(version: i16, code: ErrorCode) -> ErrorCode {
+fn error_for_version(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::KafkaStorageError | ErrorCode::OffsetNotAvailable if version < STORAGE_ERROR_FROM => {
             ErrorCode::NotLeaderOrFollower

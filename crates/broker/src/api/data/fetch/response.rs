@@ -15,7 +15,12 @@ const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
 /// Builds the response and keeps the session for the client's next request.
-pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, replies: PartitionReads, version: i16) -> FetchResponse {
+pub(super) fn build_response(
+    ctx: &Context,
+    mut fetch: Fetch<'_>,
+    replies: PartitionReads,
+    version: i16,
+) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
     let is_incremental = fetch.is_incremental();
@@ -31,7 +36,7 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, replies: PartitionRea
     // Most fetches have one topic, so the first topic gets capacity for all partitions.
     let mut capacity = replies.len();
     for (number, response) in replies {
-        let is_new = partitions.tell(number, &response.result) || response.nearest.is_some();
+        let is_new = partitions.record_sent(number, &response.result) || response.nearest.is_some();
         let Some(wanted) = partitions.get(number).filter(|_| is_new || !is_incremental) else { continue };
         let data = partition_data(wanted.partition.partition, response, &mut hints);
         match responses.last_mut() {

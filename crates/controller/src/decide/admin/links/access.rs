@@ -103,7 +103,7 @@ impl LinkChange<'_> {
                 operation,
                 permission_type,
             };
-            match acls::checked(&creation) {
+            match acls::validate_acl(&creation) {
                 // Cluster ACLs could lock out this cluster's nodes, or hand the cluster to the source's administrators.
                 Ok(acl) if acl.resource_type == ResourceType::Cluster => {
                     let message = format!(

@@ -46,7 +46,7 @@ fn decide(
     let action = LinkAction::from_name(&request.action);
     let operation = if action == Some(LinkAction::Sync) { Operation::ClusterAction } else { Operation::Alter };
     if !call.is_authorized(operation, Resource::Cluster) {
-        return Err(rejection(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.rejection_message()));
+        return Err(rejection(ErrorCode::ClusterAuthorizationFailed, Resource::Cluster.denial_message()));
     }
     features::check_links(image).map_err(invalid)?;
     let action = action.ok_or_else(|| invalid(format!("Unknown action {:?}.", request.action)))?;

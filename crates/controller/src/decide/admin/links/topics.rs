@@ -18,7 +18,7 @@ use crate::decide::admin::{configs, create_partitions, create_topics};
 use crate::decide::context::{Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::{MAX_PARTITIONS_PER_REQUEST, create};
 use crate::decide::partitions::deleted;
-use crate::decide::partitions::reassignment::remaining;
+use crate::decide::partitions::reassignment::target_replicas;
 
 impl LinkChange<'_> {
     /// Creates, adopts or updates the mirror of a source topic. Only a user's `create` adopts topics,
@@ -140,10 +140,12 @@ impl LinkChange<'_> {
         let wanted = CreatableTopic {
             name: source.name.clone(),
             num_partitions: source.partitions.clamp(0, MAX_PARTITIONS_PER_REQUEST as i32),
-            replication_factor: replaced.and_then(|old| old.partition(0)).map_or(-1, |it| remaining(it).len() as i16),
+            replication_factor: replaced
+                .and_then(|old| old.partition(0))
+                .map_or(-1, |it| target_replicas(it).len() as i16),
             ..Default::default()
         };
-        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.space, rng)?;
+        let plan = create_topics::plan(context, without_old.image(), &wanted, &mut self.partition_budget, rng)?;
         replaced.iter().for_each(|old| deleted::delete(context, &mut self.draft, old));
         let topic_id = create_topics::new_topic_id(self.draft.image(), rng);
         create_topics::add_topic(&mut self.draft, &(&source.name).into(), topic_id, settings);
@@ -169,7 +171,7 @@ impl LinkChange<'_> {
         if source.partitions > present {
             let count = source.partitions.min(present + MAX_PARTITIONS_PER_REQUEST as i32);
             let wanted = CreatePartitionsTopic { name: source.name.clone(), count, assignments: None };
-            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.space, rng)?;
+            let (_, added) = create_partitions::plan(self.draft.image(), &wanted, &mut self.partition_budget, rng)?;
             for (partition, replicas) in (present..).zip(added) {
                 create(&mut self.draft, topic.id, &topic.name, partition, replicas);
             }

@@ -81,8 +81,8 @@ impl<'a> Trade<'a> {
         let mut has_changed = false;
         for (offer, racks) in self.remote() {
             let share = self.given[offer.member].len();
-            let poorest = racks.iter().filter_map(|rack| loads.get(rack)?.first().copied()).min();
-            let Some((least, peer)) = poorest.filter(|(least, _)| *least < share) else { continue };
+            let least_loaded = racks.iter().filter_map(|rack| loads.get(rack)?.first().copied()).min();
+            let Some((least, peer)) = least_loaded.filter(|(least, _)| *least < share) else { continue };
             self.transfer(offer, peer);
             for (member, before) in [(offer.member, share), (peer, least)] {
                 let of_rack = loads.entry(self.members[member].rack).or_default();

@@ -20,9 +20,9 @@ pub(super) fn assign(
     let are_alike =
         members.iter().all(|member| std::ptr::eq(&*member.topics, &*first.topics) || member.topics == first.topics);
     if are_alike {
-        plan.share_alike()
+        plan.assign_homogeneous()
     } else {
-        plan.share_by_subscription()
+        plan.assign_heterogeneous()
     }
     localize(members, racks, &mut plan.given);
     plan.given.into_iter().map(by_topic).collect()
@@ -57,7 +57,7 @@ impl<'a> Distribution<'a> {
     /// Assigns when all members subscribe to the same topics: each gets an equal share, and those
     /// that have most keep the remainder. Where there is a choice, partitions move between the
     /// members whose next heartbeats come first.
-    fn share_alike(&mut self) {
+    fn assign_homogeneous(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());
         let reached_in = |position: usize| self.members[position].reached_in;
@@ -89,7 +89,7 @@ impl<'a> Distribution<'a> {
     /// Gives each free partition to the subscriber with the fewest, starting with topics that have
     /// few subscribers. Then moves partitions from members with more to members with fewer while
     /// that helps. The loop ends because each move makes the shares more equal.
-    fn share_by_subscription(&mut self) {
+    fn assign_heterogeneous(&mut self) {
         let subscribers = subscribers(self.members);
         let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
         let mut free: Vec<PartitionId> = std::mem::take(&mut self.free).into_iter().collect();
@@ -97,12 +97,12 @@ impl<'a> Distribution<'a> {
         for of_topic in free.chunk_by(|one, next| one.0 == next.0) {
             let mut loads = self.loads(subscribers.get(&of_topic[0].0).map(Vec::as_slice).unwrap_or_default());
             for place in of_topic {
-                let Some((load, poorest)) = loads.pop_first() else { break };
-                self.given[poorest].insert(*place);
-                loads.insert((load + 1, poorest));
+                let Some((load, least_loaded)) = loads.pop_first() else { break };
+                self.given[least_loaded].insert(*place);
+                loads.insert((load + 1, least_loaded));
             }
         }
-        while self.gives_to_the_poor(&subscribers) {}
+        while self.move_to_least_loaded(&subscribers) {}
     }
 
     /// The number of partitions and the position of each of these members, the least loaded first.
@@ -110,7 +110,7 @@ impl<'a> Distribution<'a> {
         positions.iter().map(|position| (self.given[*position].len(), *position)).collect()
     }
 
-    fn gives_to_the_poor(&mut self, subscribers: &BTreeMap<Uuid, Vec<usize>>) -> bool {
+    fn move_to_least_loaded(&mut self, subscribers: &BTreeMap<Uuid, Vec<usize>>) -> bool {
         let mut has_given = false;
         for (topic, subscribers) in subscribers {
             let mut loads = self.loads(subscribers);
@@ -120,14 +120,14 @@ impl<'a> Distribution<'a> {
             }
             for (place, owner) in owners {
                 let most = self.given[owner].len();
-                let Some((least, poorest)) = loads.first().copied().filter(|(least, _)| most > least + 1) else {
+                let Some((least, least_loaded)) = loads.first().copied().filter(|(least, _)| most > least + 1) else {
                     continue;
                 };
                 self.given[owner].remove(&place);
-                self.given[poorest].insert(place);
+                self.given[least_loaded].insert(place);
                 loads.remove(&(most, owner));
-                loads.remove(&(least, poorest));
-                loads.extend([(most - 1, owner), (least + 1, poorest)]);
+                loads.remove(&(least, least_loaded));
+                loads.extend([(most - 1, owner), (least + 1, least_loaded)]);
                 has_given = true;
             }
         }

@@ -18,9 +18,9 @@ use crate::ClientPattern;
 use crate::groups::consumer_protocol::Partitions;
 
 /// The epoch with which a member joins.
-pub(crate) const JOINS: i32 = 0;
+pub(crate) const JOIN_GROUP_MEMBER_EPOCH: i32 = 0;
 /// The epoch with which a static member leaves temporarily.
-pub(crate) const LEAVES_FOR_NOW: i32 = -2;
+pub(crate) const LEAVE_GROUP_STATIC_MEMBER_EPOCH: i32 = -2;
 
 /// Partitions by topic id, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
@@ -131,7 +131,7 @@ impl ConsumerGroup {
     pub(crate) fn is_settled(&self) -> bool {
         let epoch = self.assignment_epoch();
         let settled = &self.totals().settled;
-        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
+        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVE_GROUP_STATIC_MEMBER_EPOCH) == self.size()
     }
 
     /// Whether a single member gets all partitions.

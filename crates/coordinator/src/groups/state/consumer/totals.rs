@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use raftsman_protocol::Str;
 use raftsman_types::Uuid;
 
-use super::{LEAVES_FOR_NOW, Member, MemberState};
+use super::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState};
 use crate::groups::state::members::StoredMember;
 use crate::groups::state::tally::{Delta, Tally};
 
@@ -53,8 +53,9 @@ impl StoredMember for Member {
             delta.apply(&mut totals.classic, member.is_classic());
             totals.classic_epochs.change(member.is_classic().then(|| member.epoch()), delta);
             let current = member.current.as_deref();
-            let settled =
-                current.filter(|current| current.state == MemberState::Stable || current.epoch == LEAVES_FOR_NOW);
+            let settled = current.filter(|current| {
+                current.state == MemberState::Stable || current.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH
+            });
             totals.settled.change(settled.map(|current| current.epoch), delta);
             if !holds_the_same {
                 totals.held.change(member.held(), delta);

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::streams_group_records::{
 };
 
 pub use self::change::{Change, ChangeKey};
-use super::consumer::{LEAVES_FOR_NOW, MemberState};
+use super::consumer::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, MemberState};
 use super::members::{EpochRecord, Membership};
 
 /// Stored instead of the task's assignment epoch to mark it as outdated.
@@ -146,7 +146,7 @@ impl StreamsGroup {
     pub(crate) fn is_settled(&self) -> bool {
         let epoch = self.assignment_epoch();
         let settled = &self.totals().settled;
-        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
+        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVE_GROUP_STATIC_MEMBER_EPOCH) == self.size()
     }
 
     pub(crate) fn subtopologies(&self) -> &[Subtopology] {

@@ -3,7 +3,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use raftsman_protocol::Str;
 
 use super::{Member, Role, Task};
-use crate::groups::state::consumer::LEAVES_FOR_NOW;
+use crate::groups::state::consumer::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use crate::groups::state::members::StoredMember;
 use crate::groups::state::tally::{Delta, Tally};
 
@@ -71,7 +71,8 @@ impl StoredMember for Member {
             delta.apply(&mut totals.owners, member.target.as_ref().is_some_and(|target| !target.is_empty()));
             delta.apply(&mut totals.warmups, member.warmups().count());
             let current = member.current.as_deref();
-            let settled = current.filter(|current| current.is_stable() || current.epoch == LEAVES_FOR_NOW);
+            let settled =
+                current.filter(|current| current.is_stable() || current.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH);
             totals.settled.change(settled.map(|current| current.epoch), delta);
             if let Some(digest) = endpoint_digest(member) {
                 delta.apply(&mut totals.endpoints, 1_usize);

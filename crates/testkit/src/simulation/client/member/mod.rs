@@ -174,7 +174,7 @@ impl Member {
                 Ok(())
             }
             ConnectionOutcome::Reply { correlation, response } => match self.asked.remove(&correlation) {
-                Some(asked) => self.responded(asked, response, context),
+                Some(asked) => self.on_response(asked, response, context),
                 None => Ok(()),
             },
         };
@@ -250,7 +250,7 @@ impl Member {
         self.waits_until = context.env.now() + context.env.millis(20, 150);
     }
 
-    fn responded(
+    fn on_response(
         &mut self,
         asked: MemberRequest,
         response: ClientResponse,

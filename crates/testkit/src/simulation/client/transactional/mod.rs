@@ -178,7 +178,7 @@ impl Transactional {
                 Ok(())
             }
             ConnectionOutcome::Reply { correlation, response } => match self.asked.remove(&correlation) {
-                Some(asked) => self.responded(correlation, asked, response, context),
+                Some(asked) => self.on_response(correlation, asked, response, context),
                 None => Ok(()),
             },
         };
@@ -254,7 +254,7 @@ impl Transactional {
         self.waits_until = context.env.now() + context.env.millis(10, 100);
     }
 
-    fn responded(
+    fn on_response(
         &mut self,
         correlation: u64,
         asked: TransactionalRequest,
