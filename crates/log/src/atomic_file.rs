@@ -19,7 +19,7 @@ const MAX_SMALL_FILE_BYTES: u64 = 256 << 20;
 pub(crate) fn write_atomically(fs: &dyn FileSystem, path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
     write_renamed(fs, path, bytes, true)?;
     let directory = parent(path);
-    fs.sync_directory(directory).context("sync", directory)
+    fs.sync_directory(directory).sync_context(directory)
 }
 
 /// Writes a temporary file and renames it into place. With `sync` the content, but not the name,
@@ -43,7 +43,7 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
 fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let file = fs.open(temporary, OpenMode::Truncate).context("create", temporary)?;
     file.write_all_at(bytes, 0).context("write", temporary)?;
-    // Some file systems allocate disk space only at the fsync. The error says "write out", not "sync",
+    // Some file systems allocate disk space only at the fsync. `sync_context` is not used,
     // so that a full disk is a transient error: nothing relies on this file yet.
     if sync { file.sync_data().context("write out", temporary) } else { Ok(()) }
 }

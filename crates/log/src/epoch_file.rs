@@ -66,7 +66,7 @@ impl EpochFile {
         if self.versions().durable < version {
             self.sync_content(fs)?;
             let directory = parent(&self.path);
-            fs.sync_directory(directory).context("sync", directory)?;
+            fs.sync_directory(directory).sync_context(directory)?;
             self.mark_durable(version);
         }
         Ok(())
@@ -122,7 +122,7 @@ impl EpochFile {
 
     pub(crate) fn sync_content(&self, fs: &dyn FileSystem) -> Result<(), StorageError> {
         let file = fs.open(&self.path, OpenMode::Read).context("open", &self.path)?;
-        file.sync_data().context("sync", &self.path)
+        file.sync_data().sync_context(&self.path)
     }
 
     /// Records that this version is durable.

@@ -15,11 +15,17 @@ pub struct StorageError {
     pub operation: &'static str,
     pub path: PathBuf,
     pub source: Arc<io::Error>,
+    /// Whether a sync failed, which leaves the content of the disk unknown.
+    is_sync: bool,
 }
 
 impl StorageError {
-    pub(crate) fn new(operation: &'static str, path: &Path, source: io::Error) -> StorageError {
-        StorageError { operation, path: path.to_owned(), source: Arc::new(source) }
+    pub fn new(operation: &'static str, path: &Path, source: io::Error) -> StorageError {
+        StorageError { operation, path: path.to_owned(), source: Arc::new(source), is_sync: false }
+    }
+
+    pub(crate) fn of_sync(path: &Path, source: io::Error) -> StorageError {
+        StorageError { is_sync: true, ..StorageError::new("sync", path, source) }
     }
 
     /// Whether a write failed because the disk is full. Its outcome is certain, so it can be
@@ -27,7 +33,7 @@ impl StorageError {
     /// sync: the content of the disk is unknown.
     pub fn is_out_of_space(&self) -> bool {
         let no_space = matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-        no_space && !self.operation.starts_with("sync")
+        no_space && !self.is_sync
     }
 
     /// Whether a file could not be opened because the process or the system has too many open
@@ -89,11 +95,18 @@ pub fn segment_base_offset(path: &Path) -> Option<Offset> {
 
 pub(crate) trait IoContext<T> {
     fn context(self, operation: &'static str, path: &Path) -> Result<T, StorageError>;
+
+    /// For a sync that must not be retried, even if it failed for lack of space.
+    fn sync_context(self, path: &Path) -> Result<T, StorageError>;
 }
 
 impl<T> IoContext<T> for io::Result<T> {
     fn context(self, operation: &'static str, path: &Path) -> Result<T, StorageError> {
         self.map_err(|source| StorageError::new(operation, path, source))
+    }
+
+    fn sync_context(self, path: &Path) -> Result<T, StorageError> {
+        self.map_err(|source| StorageError::of_sync(path, source))
     }
 }
 

@@ -134,13 +134,13 @@ impl FlushTicket {
 
     fn sync_files(&self) -> Result<(), StorageError> {
         for file in &self.files {
-            file.file.sync_data().map_err(|error| StorageError::new("sync", &file.path, error))?;
+            file.file.sync_data().map_err(|error| StorageError::of_sync(&file.path, error))?;
         }
         for path in &self.side_files {
             match self.storage.fs.open(path, OpenMode::Read).and_then(|file| file.sync_data()) {
                 // Retention or a truncation has removed the file.
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
-                Err(error) => return Err(StorageError::new("sync", path, error)),
+                Err(error) => return Err(StorageError::of_sync(path, error)),
                 Ok(()) => {}
             }
         }
@@ -152,7 +152,7 @@ impl FlushTicket {
         }
         if self.is_new {
             let above = parent(&self.storage.directory);
-            self.storage.fs.sync_directory(above).context("sync", above)?;
+            self.storage.fs.sync_directory(above).sync_context(above)?;
         }
         if let Some(epochs) = &self.epochs {
             epochs.file.mark_durable(epochs.version);

@@ -57,6 +57,6 @@ impl LogStorage {
 
     /// Makes all files created, renamed and removed so far survive a power cut.
     pub(crate) fn sync_directory(&self) -> Result<(), StorageError> {
-        self.fs.sync_directory(&self.directory).context("sync", &self.directory)
+        self.fs.sync_directory(&self.directory).sync_context(&self.directory)
     }
 }

@@ -178,7 +178,7 @@ impl<'a> CleanedWriter<'a> {
     /// Completes the files and syncs them.
     pub(super) fn finish(mut self) -> Result<Segment, StorageError> {
         self.write_buffer()?;
-        // The error says "write out", not "sync", so that a full disk is a transient error: nothing
+        // `sync_context` is not used, so that a full disk is a transient error: nothing
         // relies on these files yet, so they are removed and the log is unchanged.
         self.file.sync_data().context("write out", &self.path)?;
         let base_offset = self.segment.base_offset;

@@ -20,7 +20,7 @@ impl LogDirectory {
         let path = self.path.join(NAME);
         let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(None) };
         remove_if_exists(&*self.fs, &path)?;
-        self.fs.sync_directory(&self.path).context("sync", &self.path)?;
+        self.fs.sync_directory(&self.path).sync_context(&self.path)?;
         Ok(Some(CleanShutdown { broker_epoch: parse(&String::from_utf8_lossy(&bytes)) }))
     }
 

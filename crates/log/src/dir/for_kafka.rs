@@ -56,7 +56,7 @@ impl LogDirectory {
                 write_renamed(&*self.fs, &path, &kafkas, true)?;
             }
         }
-        Ok(self.fs.sync_directory(replica).context("sync", replica)?)
+        Ok(self.fs.sync_directory(replica).sync_context(replica)?)
     }
 
     /// Deletes replicas without a topic id, or makes them strays if they have records, because Kafka 3.3 fails
@@ -89,9 +89,9 @@ impl LogDirectory {
             let from = self.path.join(&stray.name);
             let above = hidden.join(number.to_string());
             self.fs.create_directories(&above).context("create", &above)?;
-            self.fs.sync_directory(&hidden).context("sync", &hidden)?;
+            self.fs.sync_directory(&hidden).sync_context(&hidden)?;
             self.fs.rename(&from, &above.join(&stray.name)).context("rename", &from)?;
-            self.fs.sync_directory(&above).context("sync", &above)?;
+            self.fs.sync_directory(&above).sync_context(&above)?;
             tracing::warn!(replica = %from.display(), to = %above.display(), "moved a stray replica to where Kafka ignores it");
         }
         self.sync_names()

@@ -99,7 +99,7 @@ impl LogDirectory {
         if !fs.exists(&path).context("check", &path)? {
             fs.create_directories(&path).context("create", &path)?;
             let above = parent(&path);
-            fs.sync_directory(above).context("sync", above)?;
+            fs.sync_directory(above).sync_context(above)?;
         }
         let lock_path = path.join(LOCK_NAME);
         let lock = match fs.lock(&lock_path) {

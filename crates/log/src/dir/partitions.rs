@@ -105,7 +105,7 @@ impl LogDirectory {
 
     /// Syncs the names of everything in the log directory.
     pub fn sync_names(&self) -> Result<(), DirectoryError> {
-        Ok(self.fs.sync_directory(&self.path).context("sync", &self.path)?)
+        Ok(self.fs.sync_directory(&self.path).sync_context(&self.path)?)
     }
 
     /// Renames the directories of deleted partitions to `<topic>-<partition>.<id>-delete` durably, and

@@ -141,7 +141,7 @@ impl<E: IndexEntry> SparseIndex<E> {
             file.set_length(length).context("truncate", &path)?;
         }
         if sync {
-            file.sync_data().context("sync", &path)?;
+            file.sync_data().sync_context(&path)?;
         }
         Ok(())
     }

@@ -79,14 +79,14 @@ impl JournalFile {
                 return Err(error);
             }
         }
-        self.file.sync_data().context("sync", &self.path)?;
+        self.file.sync_data().sync_context(&self.path)?;
         self.capacity = self.capacity.max(capacity);
         Ok(())
     }
 
     pub(super) fn write_durably(&self, frame: &[u8], position: u64) -> Result<(), StorageError> {
         self.file.write_all_at(frame, position).context("write", &self.path)?;
-        self.file.sync_data().context("sync", &self.path)
+        self.file.sync_data().sync_context(&self.path)
     }
 
     /// Discards all entries durably.
@@ -100,7 +100,7 @@ impl JournalFile {
         fs.rename(&self.path, &path).context("rename", &self.path)?;
         self.generation = generation;
         self.path = path;
-        fs.sync_directory(directory).context("sync", directory)
+        fs.sync_directory(directory).sync_context(directory)
     }
 }
 
@@ -109,7 +109,7 @@ impl JournalFile {
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
     for generation in Generation::list(fs, directory)? {
         remove_if_exists(fs, &generation.path(directory))?;
-        fs.sync_directory(directory).context("sync", directory)?;
+        fs.sync_directory(directory).sync_context(directory)?;
     }
     Ok(())
 }

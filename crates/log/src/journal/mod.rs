@@ -252,7 +252,7 @@ impl Journal {
         };
         let first = create(0)?;
         let second = create(1)?;
-        fs.sync_directory(directory).context("sync", directory)?;
+        fs.sync_directory(directory).sync_context(directory)?;
         set_journal_mark(fs, directory, true)?;
         self.write_to(&mut lock(&self.writer), first);
         self.exists.store(true, Ordering::Relaxed);

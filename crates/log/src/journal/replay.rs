@@ -120,7 +120,7 @@ impl JournalContent {
                 );
             }
         }
-        fs.sync_directory(directory).context("sync", directory)
+        fs.sync_directory(directory).sync_context(directory)
     }
 
     /// Writes a partition's entries into the segments in its directory. Returns the number of bytes written.
@@ -150,7 +150,7 @@ impl JournalContent {
                 written += run.end - run.position;
             }
             if sync_each {
-                file.sync_data().context("sync", &path)?;
+                file.sync_data().sync_context(&path)?;
             }
         }
         Ok(written)

@@ -221,7 +221,7 @@ impl<'a> ConvertedFiles<'a> {
         self.write_buffer()?;
         let path = temporary_path(self.storage, self.base_offset);
         self.storage.fs.set_modified(&path, self.modified).context("set the time of", &path)?;
-        // The error says "write out", not "sync", because a failure is harmless: nothing relies on this file yet.
+        // `sync_context` is not used, because a failure is harmless: nothing relies on this file yet.
         self.file.sync_data().context("write out", &path)?;
         self.finished.push(self.base_offset);
         Ok(())

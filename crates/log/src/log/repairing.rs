@@ -207,7 +207,7 @@ impl Log {
             }
         }
         for path in [directory, parent(directory)] {
-            fs.sync_directory(path).context("sync", path)?;
+            fs.sync_directory(path).sync_context(path)?;
         }
         Ok(())
     }

@@ -111,7 +111,7 @@ pub(crate) fn keep_truncated(
             copy_range(fs, &from, position..segment.length, &to, &*file, 0)?;
             file.sync_data().context("write out", &to)?;
         }
-        [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
+        [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).sync_context(path))
     };
     match keep() {
         Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),

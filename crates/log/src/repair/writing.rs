@@ -83,7 +83,7 @@ impl SegmentRepair {
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }
-        // The error says "write out", not "sync", so that a full disk is a transient error: nothing
+        // `sync_context` is not used, so that a full disk is a transient error: nothing
         // relies on this file yet.
         file.sync_data().context("write out", &path)?;
 
@@ -117,6 +117,6 @@ impl SegmentRepair {
             copy_range(fs, &self.path(""), bytes.clone(), &path, &*file, 0)?;
             file.sync_data().context("write out", &path)?;
         }
-        [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).context("sync", path))
+        [directory, parent(directory)].into_iter().try_for_each(|path| fs.sync_directory(path).sync_context(path))
     }
 }

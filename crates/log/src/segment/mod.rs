@@ -335,7 +335,7 @@ impl Segment {
         index_interval_bytes: u64,
     ) -> Result<(), StorageError> {
         let path = self.path(storage);
-        self.file_to_write(storage)?.sync_data().context("sync", &path)?;
+        self.file_to_write(storage)?.sync_data().sync_context(&path)?;
         self.file.mark_synced();
         self.size = position;
         self.synced_size = position;
@@ -372,7 +372,7 @@ impl Segment {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
         file.set_length(position).context("truncate", &path)?;
-        file.sync_data().context("sync", &path)?;
+        file.sync_data().sync_context(&path)?;
         self.file.mark_synced();
         self.size = position;
         Ok(())

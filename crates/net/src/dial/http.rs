@@ -21,7 +21,7 @@ use super::dialer::DIALER;
 use crate::root_cause;
 use crate::runtime::BoxFuture;
 
-pub(super) const NO_URL: &str = "expected a URL that begins with https:// or http://";
+const NO_URL: &str = "expected a URL that begins with https:// or http://";
 
 /// Sends requests to one URL, or to paths below it.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use raftsman_sasl::TokenRequest;
 use raftsman_types::Backoff;
 use tokio::time::sleep;
 
-use super::http::{HttpClient, HttpLimits, NO_URL};
+use super::http::{HttpClient, HttpLimits};
 use crate::runtime::{block_on, current_thread};
 
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
@@ -68,11 +68,12 @@ impl Provider {
         }
         let ProviderTimeouts { connect_timeout, read_timeout, .. } = timeouts;
         let limits = HttpLimits { connect_timeout, read_timeout, response_bytes: MAX_RESPONSE_BYTES };
-        match HttpClient::new(url, "OAuth provider", ssl, limits) {
-            Ok(client) => Ok(Provider { location: Location::Web(client), timeouts }),
-            Err(why) if why == NO_URL => Err("expected a URL that begins with https://, http:// or file:".to_owned()),
-            Err(why) => Err(why),
+        let scheme = url.split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase());
+        if !matches!(scheme.as_deref(), Some("http" | "https")) {
+            return Err("expected a URL that begins with https://, http:// or file:".to_owned());
         }
+        let client = HttpClient::new(url, "OAuth provider", ssl, limits)?;
+        Ok(Provider { location: Location::Web(client), timeouts })
     }
 
     pub fn is_file(&self) -> bool {

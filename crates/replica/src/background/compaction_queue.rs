@@ -64,11 +64,7 @@ mod tests {
 
     fn no_space() -> Result<(), CompactionError> {
         let source = io::Error::from_raw_os_error(rustix::io::Errno::NOSPC.raw_os_error());
-        Err(CompactionError::Storage(StorageError {
-            operation: "write",
-            path: "/logs/t-0/0.log.cleaned".into(),
-            source: source.into(),
-        }))
+        Err(CompactionError::Storage(StorageError::new("write", "/logs/t-0/0.log.cleaned".as_ref(), source)))
     }
 
     /// The order of a round of these partitions, each a tenth dirtier than the one before.

@@ -301,12 +301,11 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
     if repair.scan()? {
         // If the segment has changed meanwhile, the scan may have read another file, or none.
         let is_current = partition.with_open_log(|log| log.update_repair(&mut repair)) == Some(true);
-        let changed = || StorageError {
-            operation: "examine",
-            path: partition.path(),
-            source: Arc::new(std::io::Error::new(ErrorKind::NotFound, "the segment has changed")),
-        };
-        return if is_current { Ok(Some(repair)) } else { Err(changed().into()) };
+        if is_current {
+            return Ok(Some(repair));
+        }
+        let changed = std::io::Error::new(ErrorKind::NotFound, "the segment has changed");
+        return Err(StorageError::new("examine", &partition.path(), changed).into());
     }
     // A wrong index entry, or a corrupt page in memory, makes reads fail, too.
     match partition.rebuild_segment_indexes(base_offset) {

@@ -133,7 +133,8 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     let started = Instant::now();
     loop {
         match open_guarded(path) {
-            Err(error) if error.to_string().contains("lock") && started.elapsed() < LOCK_TIMEOUT => {
+            // sled reports a held lock as `Other`, which no error of the operating system has.
+            Err(error) if error.kind() == io::ErrorKind::Other && started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }
             opened => return opened,
