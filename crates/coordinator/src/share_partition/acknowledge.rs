@@ -49,7 +49,7 @@ impl AcknowledgedBatch {
     }
 
     fn check(&self) -> Result<(), ErrorCode> {
-        let count = self.last.checked_sub(self.first).map_or(-1, |more| more + 1);
+        let count = self.last.checked_sub(self.first).and_then(|more| more.checked_add(1)).unwrap_or(-1);
         let fits = self.kinds.len() == 1 || i64::try_from(self.kinds.len()).is_ok_and(|kinds| kinds == count);
         if self.first >= 0 && count > 0 && fits { Ok(()) } else { Err(ErrorCode::InvalidRequest) }
     }

@@ -95,7 +95,7 @@ fn a_record_is_named_once_in_a_request() {
             .flat_map(|((first, last), kind)| say(first, last, kind))
             .collect::<Vec<_>>()
     };
-    for (first, second) in [((10, 12), (11, 14)), ((11, 14), (10, 10))] {
+    for (first, second) in [((10, 12), (11, 14)), ((11, 14), (10, 10)), ((0, i64::MAX), (10, 10))] {
         let rejected = partition.acknowledge(at(1), &LIMITS, "a", &both(first, second));
         assert_eq!(rejected, Err(ErrorCode::InvalidRequest), "{first:?}, {second:?}");
     }

@@ -124,7 +124,7 @@ impl ConsumerGroup {
         if !is_transactional && !member.is_classic() && version < COMMITS_EPOCHS_FROM {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        match epoch - member.epoch() {
+        match epoch.saturating_sub(member.epoch()) {
             0 => Ok(None),
             ..0 => Ok(Some(member)),
             _ => Err(member.wrong_epoch()),

@@ -133,7 +133,7 @@ impl StreamsGroup {
         if !is_transactional && version < COMMITS_EPOCHS_FROM {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        match epoch - member.epoch() {
+        match epoch.saturating_sub(member.epoch()) {
             0 => Ok(None),
             ..0 => Ok(Some(member)),
             _ => Err(ErrorCode::StaleMemberEpoch),
