@@ -214,7 +214,9 @@ impl Link {
         let settings = &self.settings;
         let properties = settings.properties.0.iter().map(|(key, value)| key.len() + value.len() + 2 * NUMBER);
         let texts = [&settings.bootstrap_servers, &settings.topic_pattern, &settings.group_pattern].map(String::len);
-        properties.chain(texts).sum::<usize>()
+        let grown = self.grown_topics.keys().map(|name| name.len() + 3 * NUMBER);
+        let moved = self.moved_offsets.iter().map(|moved| moved.group_id.len() + ID + 4 * NUMBER);
+        properties.chain(texts).chain(grown).chain(moved).sum::<usize>()
             + (settings.excluded_topics.len() + settings.excluded_groups.len() + 2 * NUMBER)
             + self.source_cluster_id.len()
             + self.owner.to_string().len()
