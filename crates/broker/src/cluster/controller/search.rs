@@ -210,6 +210,8 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
+                // After a hint, the round still has this controller, and asking it again could take a whole session.
+                search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
             }
         }
@@ -262,4 +264,24 @@ fn is_connect_error(status: &Status) -> bool {
         source = error.source();
     }
     false
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_hinted_controller_that_hangs_is_not_asked_again_in_the_same_round() {
+        let controllers = Controllers::new(["a", "b", "c"].map(|host| (host.into(), 1)).into(), Security::Plaintext);
+        let mut search = controllers.search();
+        let deadline = Instant::now() + Duration::from_secs(3600);
+        for (address, error) in [
+            ("a:1", AttemptError::NotActive(Some("b:1".into()))),
+            ("b:1", AttemptError::Unknown("no response".into())),
+            ("c:1", AttemptError::NotActive(None)),
+        ] {
+            assert_eq!(controllers.next_address(&mut search, deadline).await.unwrap(), address);
+            controllers.on_failure(Purpose::Session, address, &error, &mut search);
+        }
+    }
 }
