@@ -263,7 +263,7 @@ fn a_dangling_metadata_link_and_a_replica_with_two_names_are_rejected() {
 
 #[test]
 fn a_file_of_another_user_is_reported_with_the_remedy() {
-    let source = std::io::Error::from(rustix::io::Errno::ACCESS).into();
-    let error = raftsman_log::StorageError { operation: "open", path: "data/t-0".into(), source }.to_string();
+    let source = std::io::Error::from(rustix::io::Errno::ACCESS);
+    let error = raftsman_log::StorageError::new("open", "data/t-0".as_ref(), source).to_string();
     assert!(error.contains("data/t-0") && error.contains("chown"), "{error}");
 }
