@@ -68,6 +68,7 @@ impl<'a> SegmentBytes<'a> {
         let mut scanner = self.scanner(position, BLOCK_BYTES);
         let mut expected = self.offsets.start;
         let mut is_searching = false;
+        let mut valid_end = position;
         // Where the invalid batches since the last valid one end, by their offset deltas and by their
         // record counts. Either field may be the corrupt one.
         let mut claimed = None::<[Offset; 2]>;
@@ -77,7 +78,11 @@ impl<'a> SegmentBytes<'a> {
                 let must_continue =
                     claimed.is_some_and(|ends| ends[0].min(ends[1]).min(header.base_offset) >= self.unflushed_from);
                 let from = if continues { expected.max(header.base_offset) } else { expected };
-                if (continues || !must_continue)
+                // A destroyed header claims nothing, but the skipped bytes limit how many offsets can be missing.
+                let skipped_bytes = (scanner.position() - valid_end) as Offset;
+                let may_continue =
+                    is_searching && (1..=skipped_bytes).contains(&header.base_offset.saturating_sub(expected));
+                if (continues || may_continue || !must_continue)
                     && let Some(bytes) = self.validate(&mut scanner, &header, from)?
                 {
                     if visit(scanner.position(), &header, &bytes).is_break() {
@@ -87,6 +92,7 @@ impl<'a> SegmentBytes<'a> {
                     is_searching = false;
                     claimed = None;
                     scanner.skip(&header);
+                    valid_end = scanner.position();
                     continue;
                 }
             }
@@ -113,9 +119,14 @@ impl<'a> SegmentBytes<'a> {
             return Ok(Some(header));
         }
         let bytes = self.read(position..self.length)?;
+        let corrected = corrected_header(&bytes);
+        // A flushed batch cannot be torn, so its implausible length is wrong and may hide intact batches.
+        if corrected.is_some() || expected < self.unflushed_from {
+            return Ok(corrected);
+        }
         // Compaction leaves gaps, but the offsets of a segment span at most 32 bits.
         let is_near = |header: &BatchHeader| u32::try_from(header.base_offset.saturating_sub(expected)).is_ok();
-        Ok(corrected_header(&bytes).or(BatchHeader::parse(&bytes).ok().filter(is_near)))
+        Ok(BatchHeader::parse(&bytes).ok().filter(is_near))
     }
 
     pub(super) fn read(&self, range: Range<u64>) -> Result<Vec<u8>, StorageError> {

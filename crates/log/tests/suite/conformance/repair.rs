@@ -330,7 +330,7 @@ fn a_crash_tail_adds_no_records_and_hides_no_intact_batch() {
     let torn = &outer[..outer.len() - 1];
     let stale = [vec![7; 300], two_batches(5000)].concat();
     let garbage = [&outer[..70], &[7; 500]].concat();
-    for (tail, is_kept) in [(torn, false), (&[0; 2000], false), (&stale, true), (&garbage, true)] {
+    for (tail, is_kept) in [(torn, true), (&[0; 2000], false), (&stale, true), (&garbage, true)] {
         for is_flipped in [false, true] {
             let mut rig = with_tail(tail);
             flip(&rig, 36, filled().content(&name(36)).len() / 2 + 70, is_flipped.into());
@@ -341,6 +341,19 @@ fn a_crash_tail_adds_no_records_and_hides_no_intact_batch() {
                 assert_eq!(scanned(&mut rig.log, 36).missing(), Vec::from_iter(Some(42..45)));
             }
         }
+    }
+}
+
+#[test]
+fn a_destroyed_header_hides_no_later_batches() {
+    // A length beyond the end of the file in a flushed batch, and garbage in one after the recovery point.
+    for (positions, recovery_point) in [(vec![9, 70], END + 3), (Vec::from_iter(0..30), 3)] {
+        let mut tail = [batch_with_value(END, &[7; 100]), two_batches(END + 1)].concat();
+        positions.into_iter().for_each(|position| tail[position] ^= 0x14);
+        let mut rig = with_tail(&tail);
+        open_for_repair(&mut rig, PreviousShutdown::Unclean, recovery_point).unwrap();
+        assert_eq!(rig.log.log_end_offset(), END + 3);
+        assert_eq!(scanned(&mut rig.log, 36).missing(), Vec::from_iter(Some(END..END + 1)));
     }
 }
 
