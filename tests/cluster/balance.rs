@@ -56,7 +56,7 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     let on_two = ["1:2"; PARTITIONS].join(",");
     tools.run("kafka-topics", &["--create", "--topic", TOPIC, "--replica-assignment", &on_two]).expect("a topic");
     // Few bytes, so that only the numbers of replicas count, however long this takes.
-    let load = LoadOptions { in_flight_max: 1, ..LoadOptions::new(TOPIC, PARTITIONS as i32) };
+    let load = LoadOptions { max_in_flight: 1, ..LoadOptions::new(TOPIC, PARTITIONS as i32) };
     let load = Load::start(cluster.bootstrap_servers(), load);
 
     // The broker that is asked may hear of the new topic a little later.

@@ -168,7 +168,7 @@ fn nothing_is_left_after_a_kill_while_a_node_is_paused() {
 }
 
 #[test]
-fn a_new_cluster_removes_only_abandoned_directories() {
+fn a_new_cluster_removes_only_abandoned_prefixes() {
     let (mut command, _home) = isolated("--nodes 1");
     let (living, killed) = (TemporaryCluster::start(&mut command), TemporaryCluster::start(&mut command));
     let copy = killed.directory().with_extension("copy");

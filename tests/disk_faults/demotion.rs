@@ -143,7 +143,7 @@ fn ten_minutes_of_saturating_load_on_three_equal_nodes_demote_nobody() {
     ];
     let cluster = ProcessCluster::start(&ClusterOptions::new(3, &settings));
     cluster.tools().create_topic(TOPIC, 6, 3);
-    let options = LoadOptions { in_flight_max: 200, value_bytes: 16 << 10, ..LoadOptions::new(TOPIC, 6) };
+    let options = LoadOptions { max_in_flight: 200, value_bytes: 16 << 10, ..LoadOptions::new(TOPIC, 6) };
     let (load, began) = (Load::start(cluster.access(), options), Instant::now());
     while began.elapsed() < Duration::from_secs(600) {
         load.wait_for_acks(2000, WAIT_TIMEOUT);

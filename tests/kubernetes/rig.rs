@@ -115,7 +115,7 @@ pub fn check_pods() {
 /// Creates the topic `orders` and writes to it with acks=all, slowly enough to go on for minutes.
 pub fn start_load(access: &Access) -> Load {
     Tools::at(access).create_topic("orders", 6, 3);
-    let mut options = LoadOptions { in_flight_max: 5, ..LoadOptions::new("orders", 6) };
+    let mut options = LoadOptions { max_in_flight: 5, ..LoadOptions::new("orders", 6) };
     options.producer.linger = Duration::from_millis(100);
     let load = Load::start(access, options);
     load.wait_for_acks(100, WAIT_TIMEOUT);

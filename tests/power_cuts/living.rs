@@ -82,7 +82,7 @@ impl ShrinkingTopic {
         options.value_bytes = VALUE_BYTES;
         options.keys = KEYS;
         // A low limit makes small batches.
-        options.in_flight_max = 5;
+        options.max_in_flight = 5;
         ShrinkingTopic { load: Load::start(machines.cluster.bootstrap_servers(), options), name, removal }
     }
 

@@ -107,7 +107,7 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
     if !loses_nothing {
         // After a loss the broker refuses the producer's sequence numbers, and the producer retries
         // until its timeout.
-        options.in_flight_max = 5;
+        options.max_in_flight = 5;
         options.producer.delivery_timeout = Duration::from_secs(5);
     }
     let load = Load::start(machines.cluster.bootstrap_servers(), options);

@@ -67,7 +67,7 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
 /// A load that leaves the CPU to the restarts.
 fn gentle(topic: &str) -> LoadOptions {
     let producer = ProducerOptions { linger: Duration::from_millis(20), ..ProducerOptions::default() };
-    LoadOptions { in_flight_max: 2, producer, ..LoadOptions::new(topic, 3) }
+    LoadOptions { max_in_flight: 2, producer, ..LoadOptions::new(topic, 3) }
 }
 
 /// Restarts one node after the other with changed settings.

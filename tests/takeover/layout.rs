@@ -91,7 +91,7 @@ impl Layout {
         }
         for node in &mut cluster.nodes {
             self.set_replicas(node);
-            self.set_authentications(node);
+            self.add_sasl_listener(node);
             self.extras.iter().for_each(|extra| extra.apply(node));
             if self.shape == Shape::ThreeCombined && node.id == 1 {
                 // It stops last. Without a quorum, Kafka would wait five minutes for the permission.
@@ -114,7 +114,7 @@ impl Layout {
     }
 
     /// Gives a broker the listener USERS, which requires a login.
-    fn set_authentications(&self, node: &mut ProcessNode) {
+    fn add_sasl_listener(&self, node: &mut ProcessNode) {
         if self.has_scram() {
             node.set("delegation.token.secret.key", "only-the-nodes-know");
         }

@@ -16,13 +16,13 @@ use self::outage::Outage;
 use self::rig::{Rig, Store};
 
 #[test]
-fn a_authenticate_a_directory_outlives_its_brokers() {
+fn a_log_in_a_directory_outlives_its_brokers() {
     failover::run(Store::directory());
 }
 
 #[test]
 #[ignore = "long: the same scenario as with a directory, and needs MinIO"]
-fn a_authenticate_minio_outlives_its_brokers() {
+fn a_log_in_minio_outlives_its_brokers() {
     failover::run(Store::minio());
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn run(Arguments { mut selection, quick, long, all }: Arguments) -> R
         ));
     }
     let again = repeatable(&outcomes);
-    if (1..=repeats_max(&outcomes)).contains(&again.len()) {
+    if (1..=max_repeats(&outcomes)).contains(&again.len()) {
         for (test, outcome) in failures(&outcomes).filter(|(test, _)| again.contains(&selector(test))) {
             println!("repeated: {}: {}", selector(test), outcome.reason);
         }
@@ -155,7 +155,7 @@ fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, 
 }
 
 /// How many tests may be retried. More timeouts are unlikely to come from a busy machine.
-fn repeats_max(outcomes: &BTreeMap<Test, Outcome>) -> usize {
+fn max_repeats(outcomes: &BTreeMap<Test, Outcome>) -> usize {
     (outcomes.len() / 100).max(5)
 }
 

@@ -21,7 +21,7 @@ pub struct ClientOptions {
     /// The first pause between two tries (`retry.backoff.ms`).
     pub retry_backoff: Duration,
     /// The longest pause between two tries (`retry.backoff.max.ms`).
-    pub retry_backoff_max: Duration,
+    pub max_retry_backoff: Duration,
     /// How often producers and groups look for added partitions (`metadata.max.age.ms`).
     pub metadata_max_age: Duration,
     /// Whether asking for an unknown topic's metadata may create it (`allow.auto.create.topics`).
@@ -40,7 +40,7 @@ impl Default for ClientOptions {
             request_timeout: Duration::from_secs(30),
             api_timeout: Duration::from_secs(60),
             retry_backoff: Duration::from_millis(20),
-            retry_backoff_max: Duration::from_millis(200),
+            max_retry_backoff: Duration::from_millis(200),
             metadata_max_age: Duration::from_secs(300),
             allow_auto_topic_creation: false,
             on_long_wait: None,

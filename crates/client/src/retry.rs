@@ -22,7 +22,7 @@ impl Retry {
     /// Tries for as long as `timeout`.
     pub fn new(options: &ClientOptions, timeout: Duration) -> Retry {
         let started = Instant::now();
-        let backoff = Backoff { initial: options.retry_backoff, max: options.retry_backoff_max };
+        let backoff = Backoff { initial: options.retry_backoff, max: options.max_retry_backoff };
         Retry {
             started,
             deadline: started + timeout,

@@ -21,7 +21,7 @@ pub struct RestListener {
 pub struct ProxyOptions {
     /// Without a slash at its end.
     pub advertised_url: Option<String>,
-    pub consumers_max: usize,
+    pub max_consumers: usize,
     pub consumer_idle: Duration,
 }
 
@@ -50,7 +50,7 @@ impl RestListener {
         }
         let options = ProxyOptions {
             advertised_url: url.map(|url| url.trim_end_matches('/').to_owned()),
-            consumers_max: settings.number(node::HTTP_PROXY_CONSUMERS_MAX)?,
+            max_consumers: settings.number(node::HTTP_PROXY_CONSUMERS_MAX)?,
             consumer_idle: Duration::from_millis(settings.number(node::HTTP_PROXY_CONSUMER_IDLE_MS)?),
         };
         Ok(listener.map(|listener| (listener, options)))

@@ -9,7 +9,7 @@ use crate::memory::RESPONSES;
 /// The number of connections limits what smaller answers hold.
 const SMALL_BYTES: usize = 64 << 10;
 
-pub(crate) const NO_SPACE: &str = "too many large responses are being sent: try again";
+pub(crate) const TOO_MANY_LARGE_RESPONSES: &str = "too many large responses are being sent: try again";
 
 struct LargeResponse {
     body: Bytes,

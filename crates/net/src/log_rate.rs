@@ -14,9 +14,9 @@ const PERIOD: Duration = Duration::from_secs(10);
 pub(crate) struct SharedLogLimiter(Mutex<LogLimiter>);
 
 impl SharedLogLimiter {
-    /// Admits `lines_max` lines in each [`PERIOD`].
-    pub(crate) const fn new(lines_max: u32) -> SharedLogLimiter {
-        SharedLogLimiter(Mutex::new(LogLimiter::new(lines_max, PERIOD)))
+    /// Admits `max_lines` lines in each [`PERIOD`].
+    pub(crate) const fn new(max_lines: u32) -> SharedLogLimiter {
+        SharedLogLimiter(Mutex::new(LogLimiter::new(max_lines, PERIOD)))
     }
 
     pub(crate) fn admit(&self) -> Option<u64> {

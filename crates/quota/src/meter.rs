@@ -84,7 +84,7 @@ impl Quota {
         let mut meter = self.meter.lock();
         meter.bucket.forgive_beyond(self.window, now, self.limit, MAX_DEBT);
         self.record(&mut meter, now, amount);
-        self.checked_space(&mut meter, now).err().unwrap_or_default()
+        self.check_remaining(&mut meter, now).err().unwrap_or_default()
     }
 
     /// Counts the time that a request kept a thread busy. The pause is at most one sample and
@@ -101,7 +101,7 @@ impl Quota {
     /// # Errors
     /// The quota is exceeded, and the client has to pause for this long.
     pub fn space(&self, now: MonotonicTime) -> Result<f64, Duration> {
-        let space = self.checked_space(&mut self.meter.lock(), now)?;
+        let space = self.check_remaining(&mut self.meter.lock(), now)?;
         Ok(space.min(self.limit * self.window.complete_span().as_secs_f64()))
     }
 
@@ -112,7 +112,7 @@ impl Quota {
     /// Nothing was counted, and the client has to pause for this long.
     pub fn admit(&self, now: MonotonicTime, amount: f64) -> Result<(), Duration> {
         let mut meter = self.meter.lock();
-        self.checked_space(&mut meter, now)?;
+        self.check_remaining(&mut meter, now)?;
         self.record(&mut meter, now, amount);
         Ok(())
     }
@@ -139,7 +139,7 @@ impl Quota {
         begins.then(|| throttled.clone())
     }
 
-    fn checked_space(&self, meter: &mut Meter, now: MonotonicTime) -> Result<f64, Duration> {
+    fn check_remaining(&self, meter: &mut Meter, now: MonotonicTime) -> Result<f64, Duration> {
         let tokens = meter.bucket.balance(self.window, now, self.limit).tokens;
         let space = meter.rate.space(self.window, now, self.limit).min(tokens);
         if space < 0.0 { Err(pause_for(-space, self.limit)) } else { Ok(space) }

@@ -56,9 +56,9 @@ pub struct ReplicaConfig {
     pub frame_bytes: usize,
     /// The largest batch that a leader may send. No client can have produced a larger one
     /// (`socket.request.max.bytes`).
-    pub batch_bytes_max: usize,
+    pub max_batch_bytes: usize,
     /// The longest wait before a broken stream to a leader is opened again.
-    pub reconnect_backoff_max: Duration,
+    pub max_reconnect_backoff: Duration,
     /// Threads that open the replicas of one log directory (`num.recovery.threads.per.data.dir`).
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
@@ -142,8 +142,8 @@ impl ReplicaConfig {
             credit_bytes: 4 << 20,
             catch_up_bytes: 1 << 20,
             frame_bytes: 128 << 10,
-            batch_bytes_max: 104_857_600,
-            reconnect_backoff_max: Duration::from_millis(50),
+            max_batch_bytes: 104_857_600,
+            max_reconnect_backoff: Duration::from_millis(50),
             recovery_threads: 2,
             fetchers: 1,
             mover_threads: None,

@@ -12,8 +12,8 @@ use raftsman_log::SegmentRepair;
 use raftsman_types::{DirectoryId, MonotonicTime, Offset, TopicIdPartition, WallTime};
 use tokio::sync::Notify;
 
-const MIN_RETRY: Duration = Duration::from_millis(200);
-const MAX_RETRY: Duration = Duration::from_secs(10);
+const MIN_RETRY_BACKOFF: Duration = Duration::from_millis(200);
+const MAX_RETRY_BACKOFF: Duration = Duration::from_secs(10);
 /// The maximum backoff if a repair needs an operator. It is long, because each attempt makes the other replicas read
 /// their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
@@ -114,7 +114,7 @@ impl Findings {
             missing: Vec::new(),
             obstacle: None,
             retry_at: MonotonicTime::default(),
-            backoff: MIN_RETRY,
+            backoff: MIN_RETRY_BACKOFF,
         };
         open.insert(key, finding);
         self.wake.notify_one();
@@ -142,7 +142,7 @@ impl Findings {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;
         finding.retry_at = now + finding.backoff;
-        let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { MAX_RETRY };
+        let limit = if obstacle.needs_operator() { RETRY_UNRECOVERABLE } else { MAX_RETRY_BACKOFF };
         finding.backoff = limit.min(2 * finding.backoff);
         (finding.obstacle.replace(obstacle.clone()) != Some(obstacle)).then(|| finding.describe(key.0))
     }

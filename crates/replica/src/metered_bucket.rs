@@ -39,10 +39,10 @@ pub(crate) struct MeteredBucket {
 }
 
 impl MeteredBucket {
-    pub fn new(bucket: Arc<dyn Bucket>, requests_max: usize, bytes_per_second: i64) -> MeteredBucket {
+    pub fn new(bucket: Arc<dyn Bucket>, max_requests: usize, bytes_per_second: i64) -> MeteredBucket {
         MeteredBucket {
             bucket,
-            requests: Arc::new(Semaphore::new(requests_max)),
+            requests: Arc::new(Semaphore::new(max_requests)),
             failures_in_a_row: AtomicU32::new(0),
             bytes_per_second: AtomicI64::new(bytes_per_second),
             owed: Mutex::default(),

@@ -23,9 +23,9 @@ use crate::users::token_key;
 use crate::wiring::in_force;
 
 /// The longest request. A controller takes no longer one from a broker either.
-const REQUEST_MAX_BYTES: usize = 8 << 20;
+const MAX_REQUEST_BYTES: usize = 8 << 20;
 /// The memory for all requests together.
-const QUEUED_MAX_BYTES: usize = 8 * REQUEST_MAX_BYTES;
+const MAX_QUEUED_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts the thread that serves Kafka's clients on the controllers' listener. It answers like a
@@ -81,8 +81,8 @@ pub(crate) fn start(
     let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));
     let network = NetworkConfig {
         num_network_threads: 1,
-        socket_request_max_bytes: REQUEST_MAX_BYTES,
-        queued_max_bytes: QUEUED_MAX_BYTES,
+        socket_request_max_bytes: MAX_REQUEST_BYTES,
+        queued_max_bytes: MAX_QUEUED_BYTES,
         first_request_timeout: FIRST_REQUEST_TIMEOUT,
         connections_max_idle: of_brokers.connections_max_idle,
         ..NetworkConfig::default()

@@ -50,7 +50,7 @@ impl Machine {
 /// a limit of 1024, although the program may raise it.
 pub(crate) fn raise_open_files() {
     let limit = getrlimit(Resource::Nofile);
-    let current = platform::open_files_max(limit);
+    let current = platform::max_open_files(limit);
     if limit.current != current
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit })
     {

@@ -1,9 +1,9 @@
 //! The limits of the machine, which each operating system reports differently.
 
 #[cfg(target_os = "linux")]
-pub(crate) use linux::{memory_bytes, open_files_max};
+pub(crate) use linux::{max_open_files, memory_bytes};
 #[cfg(not(target_os = "linux"))]
-pub(crate) use portable::{memory_bytes, open_files_max};
+pub(crate) use portable::{max_open_files, memory_bytes};
 
 #[cfg(target_os = "linux")]
 mod linux {
@@ -63,7 +63,7 @@ mod linux {
     }
 
     /// The value to raise the soft limit of open files to. `None` means unlimited.
-    pub(crate) fn open_files_max(limit: Rlimit) -> Option<u64> {
+    pub(crate) fn max_open_files(limit: Rlimit) -> Option<u64> {
         limit.maximum
     }
 }
@@ -74,7 +74,7 @@ mod portable {
     use sysinfo::System;
 
     /// The hard limit on macOS is usually unlimited, but the kernel may not grant more than this.
-    const MAX_OPEN: u64 = 10_240;
+    const MAX_MACOS_OPEN_FILES: u64 = 10_240;
 
     pub(crate) fn memory_bytes() -> u64 {
         let Ok(mut system) = System::new() else { return u64::MAX };
@@ -82,8 +82,8 @@ mod portable {
         Some(system.total_memory()).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX)
     }
 
-    pub(crate) fn open_files_max(limit: Rlimit) -> Option<u64> {
-        Some(limit.current?.max(limit.maximum.unwrap_or(MAX_OPEN).min(MAX_OPEN)))
+    pub(crate) fn max_open_files(limit: Rlimit) -> Option<u64> {
+        Some(limit.current?.max(limit.maximum.unwrap_or(MAX_MACOS_OPEN_FILES).min(MAX_MACOS_OPEN_FILES)))
     }
 }
 
@@ -139,7 +139,7 @@ mod tests {
             (Some(50_000), None, Some(50_000)),
             (None, None, None),
         ] {
-            assert_eq!(portable::open_files_max(Rlimit { current, maximum }), expected);
+            assert_eq!(portable::max_open_files(Rlimit { current, maximum }), expected);
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct LoadOptions {
     /// The number of partitions of the topic. Each is written by its own producer.
     pub partitions: i32,
     /// The limit of unacknowledged records for each partition.
-    pub in_flight_max: usize,
+    pub max_in_flight: usize,
     /// The least size of a record's value. The record's name is padded with blanks to this size.
     pub value_bytes: usize,
     /// The number of keys, which a partition's records use in turn ([`key_of`]). If 0, records have
@@ -44,7 +44,7 @@ impl LoadOptions {
         LoadOptions {
             topic: topic.to_owned(),
             partitions,
-            in_flight_max: 50,
+            max_in_flight: 50,
             value_bytes: 0,
             keys: 0,
             client: ClientOptions::default(),
@@ -198,7 +198,7 @@ async fn write_until_stopped(access: Access, partition: i32, options: LoadOption
     let mut next = 0;
     let mut last_ack = Instant::now();
     while !shared.stop.load(Ordering::Relaxed) || !in_flight.is_empty() {
-        if !shared.stop.load(Ordering::Relaxed) && in_flight.len() < options.in_flight_max {
+        if !shared.stop.load(Ordering::Relaxed) && in_flight.len() < options.max_in_flight {
             let name = format!("{partition}-{next}");
             let value = format!("{name:width$}", width = options.value_bytes);
             next += 1;

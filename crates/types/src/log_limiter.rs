@@ -8,10 +8,10 @@ use crate::MonotonicTime;
 #[derive(Debug)]
 pub struct LogLimiter {
     period: Duration,
-    lines_max: u32,
+    max_lines: u32,
     period_end: MonotonicTime,
     lines: u32,
-    /// Only admitted lines add keys, so `lines_max` also bounds the memory.
+    /// Only admitted lines add keys, so `max_lines` also bounds the memory.
     lines_by_key: BTreeMap<u64, u32>,
     skipped: u64,
 }
@@ -20,13 +20,13 @@ pub struct LogLimiter {
 #[derive(Debug, Clone, Copy)]
 pub struct LogKey {
     pub hash: u64,
-    pub lines_max: u32,
+    pub max_lines: u32,
 }
 
 impl LogLimiter {
-    pub const fn new(lines_max: u32, period: Duration) -> LogLimiter {
+    pub const fn new(max_lines: u32, period: Duration) -> LogLimiter {
         let period_end = MonotonicTime::from_millis(0);
-        LogLimiter { period, lines_max, period_end, lines: 0, lines_by_key: BTreeMap::new(), skipped: 0 }
+        LogLimiter { period, max_lines, period_end, lines: 0, lines_by_key: BTreeMap::new(), skipped: 0 }
     }
 
     /// If a line may be logged, returns how many lines were skipped since the previous one.
@@ -40,8 +40,8 @@ impl LogLimiter {
             (self.period_end, self.lines) = (now + self.period, 0);
             self.lines_by_key.clear();
         }
-        let is_exhausted = |key: &LogKey| self.lines_by_key.get(&key.hash).is_some_and(|lines| *lines >= key.lines_max);
-        if self.lines >= self.lines_max || keys.iter().any(is_exhausted) {
+        let is_exhausted = |key: &LogKey| self.lines_by_key.get(&key.hash).is_some_and(|lines| *lines >= key.max_lines);
+        if self.lines >= self.max_lines || keys.iter().any(is_exhausted) {
             self.skipped += 1;
             return None;
         }
@@ -81,7 +81,7 @@ mod tests {
     fn a_flood_with_one_key_hides_no_other_key() {
         let (mut limiter, start) = (LogLimiter::new(1000, PERIOD), MonotonicTime::default());
         let mut admit = |now, user: u64, subject: u64| {
-            limiter.admit_keyed(now, &[LogKey { hash: !user, lines_max: 100 }, LogKey { hash: subject, lines_max: 1 }])
+            limiter.admit_keyed(now, &[LogKey { hash: !user, max_lines: 100 }, LogKey { hash: subject, max_lines: 1 }])
         };
         assert_eq!([admit(start, 1, 0), admit(start, 1, 0)], [Some(0), None]);
         assert_eq!((1..500).filter_map(|subject| admit(start, 1, subject)).count(), 99);

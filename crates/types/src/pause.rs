@@ -4,25 +4,25 @@ use crate::MonotonicTime;
 
 /// Detects that this process, or the whole machine, was suspended while the clock went on.
 ///
-/// The owner has to call [`look`](PauseDetector::look) several times within each `gap_max`.
+/// The owner has to call [`look`](PauseDetector::look) several times within each `max_gap`.
 #[derive(Debug, Clone, Copy)]
 pub struct PauseDetector {
     last_look: MonotonicTime,
-    gap_max: Duration,
+    max_gap: Duration,
 }
 
 impl PauseDetector {
-    /// Starts at `now`. A gap of more than `gap_max` between two calls of
+    /// Starts at `now`. A gap of more than `max_gap` between two calls of
     /// [`look`](PauseDetector::look) counts as a pause.
-    pub fn new(now: MonotonicTime, gap_max: Duration) -> PauseDetector {
-        PauseDetector { last_look: now, gap_max }
+    pub fn new(now: MonotonicTime, max_gap: Duration) -> PauseDetector {
+        PauseDetector { last_look: now, max_gap }
     }
 
     /// The length of the pause since the last call, if there was one.
     pub fn look(&mut self, now: MonotonicTime) -> Option<Duration> {
         let gap = now.since(self.last_look);
         self.last_look = self.last_look.max(now);
-        (gap > self.gap_max).then_some(gap)
+        (gap > self.max_gap).then_some(gap)
     }
 
     /// The time of the last call of [`look`](PauseDetector::look).

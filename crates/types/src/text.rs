@@ -1,10 +1,10 @@
 //! Lists and plurals in messages.
 
-/// `a, b and 3 more`, with at most `shown_max` names.
-pub fn listed(names: impl IntoIterator<Item = impl ToString>, shown_max: usize) -> String {
+/// `a, b and 3 more`, with at most `max_shown` names.
+pub fn listed(names: impl IntoIterator<Item = impl ToString>, max_shown: usize) -> String {
     let mut names = names.into_iter().fuse();
     let mut shown = Vec::new();
-    for name in names.by_ref().take(shown_max) {
+    for name in names.by_ref().take(max_shown) {
         shown.push(name.to_string());
     }
     listed_of(&shown, shown.len() + names.count())

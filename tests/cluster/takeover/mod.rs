@@ -15,7 +15,7 @@ const BACK: [&str; 2] = ["takeover", "--back"];
 
 fn load(cluster: &ProcessCluster, replicas: usize) -> Load {
     cluster.tools().create_topic(TOPIC, 2, replicas);
-    let load = Load::start(cluster.access(), LoadOptions { in_flight_max: 2, ..LoadOptions::new(TOPIC, 2) });
+    let load = Load::start(cluster.access(), LoadOptions { max_in_flight: 2, ..LoadOptions::new(TOPIC, 2) });
     load.wait_for_acks(20, WAIT_TIMEOUT);
     load
 }

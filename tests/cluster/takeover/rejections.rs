@@ -148,7 +148,7 @@ fn whatever_changes_who_can_connect_is_an_obstacle() {
 fn unreadable_coordinator_records_are_skipped_only_on_request() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     cluster.tools().create_topic("keyed", 1, 1);
-    let load = Load::start(cluster.access(), LoadOptions { keys: 1, in_flight_max: 1, ..LoadOptions::new("keyed", 1) });
+    let load = Load::start(cluster.access(), LoadOptions { keys: 1, max_in_flight: 1, ..LoadOptions::new("keyed", 1) });
     load.wait_for_acks(1, WAIT_TIMEOUT);
     load.stop_and_check();
     give_back(&mut cluster.nodes);

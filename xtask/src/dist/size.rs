@@ -7,7 +7,7 @@ pub(super) const MAX_TEXT_BYTES: u64 = 32_000_000;
 
 /// # Errors
 /// The binary's `.text` section exceeds the budget or cannot be measured.
-pub(super) fn check(program: &Path, bytes_max: u64) -> Result<(), String> {
+pub(super) fn check(program: &Path, max_bytes: u64) -> Result<(), String> {
     let name = program.to_string_lossy();
     let sections = super::printed(Path::new("size"), &["-A", &name])
         .map_err(|error| format!("cannot measure {name} with `size` from binutils: {error}"))?;
@@ -15,12 +15,12 @@ pub(super) fn check(program: &Path, bytes_max: u64) -> Result<(), String> {
         .lines()
         .find_map(|line| line.strip_prefix(".text ")?.split_whitespace().next()?.parse().ok())
         .ok_or_else(|| format!("{name} has no .text section"))?;
-    if bytes > bytes_max {
+    if bytes > max_bytes {
         return Err(format!(
-            ".text has {bytes} bytes, over the budget of {bytes_max}; see Build time in CONTRIBUTING.md"
+            ".text has {bytes} bytes, over the budget of {max_bytes}; see Build time in CONTRIBUTING.md"
         ));
     }
-    println!(".text: {bytes} of at most {bytes_max} bytes");
+    println!(".text: {bytes} of at most {max_bytes} bytes");
     Ok(())
 }
 

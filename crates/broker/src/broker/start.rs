@@ -108,7 +108,7 @@ pub(super) fn start(
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
-        fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+        fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
         config: config.clone(),
         broker_status,
@@ -190,7 +190,7 @@ fn open_replicas(
         retention_check_interval: config.log_retention_check_interval,
         producer_id_check_interval: config.producer_id_check_interval,
         producer_id_expiration_ms: config.producer_id_expiration_ms,
-        batch_bytes_max: config.network.socket_request_max_bytes,
+        max_batch_bytes: config.network.socket_request_max_bytes,
         remote: config.remote.clone(),
         deletion_guard: Some(deletion.status.clone()),
         ..ReplicaConfig::new(config.node_id)

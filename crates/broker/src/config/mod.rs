@@ -88,7 +88,7 @@ pub struct BrokerConfig {
     /// `replica.selector.class`: whether consumers are sent to a follower in their own rack.
     pub reads_from_nearest: bool,
     /// `max.incremental.fetch.session.cache.slots`.
-    pub fetch_sessions_max: usize,
+    pub max_fetch_sessions: usize,
     /// `quota.window.num` and `quota.window.size.seconds`.
     pub quota_window: Window,
     /// `num.recovery.threads.per.data.dir`.
@@ -170,7 +170,7 @@ impl BrokerConfig {
             message_max_bytes: 1_048_588,
             fetch_max_bytes: 55 << 20,
             reads_from_nearest: false,
-            fetch_sessions_max: 1000,
+            max_fetch_sessions: 1000,
             quota_window: Window::default(),
             recovery_threads: 2,
             fetchers: 1,

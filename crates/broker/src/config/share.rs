@@ -10,7 +10,7 @@ pub struct ShareConfig {
     /// The membership and session settings.
     pub groups: ShareGroupConfig,
     /// `group.share.max.share.sessions`: members that fetch from this broker at a time.
-    pub sessions_max: usize,
+    pub max_sessions: usize,
     /// `group.share.delivery.count.limit`, with the bounds for a group's own value.
     pub delivery_count: Limit,
     /// `group.share.record.lock.duration.ms`, with the bounds for a group's own value.
@@ -53,7 +53,7 @@ impl Default for ShareConfig {
     fn default() -> ShareConfig {
         ShareConfig {
             groups: ShareGroupConfig::default(),
-            sessions_max: 2_000,
+            max_sessions: 2_000,
             delivery_count: Limit { default: 5, min: 2, max: 10 },
             record_lock: Bounded { default_ms: 30_000, min_ms: 15_000, max_ms: 60_000 },
             record_locks: Limit { default: 2_000, min: 100, max: 4_000 },

@@ -68,7 +68,7 @@ impl IncidentLog {
         let new = Window { limiter: LogLimiter::new(MAX_LINES, WINDOW), skipped: None };
         let window = self.windows.entry(line.kind).or_insert(new);
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&line.name);
-        if window.limiter.admit_keyed(now, &[LogKey { hash, lines_max: MAX_LINES_PER_NAME }]).is_some() {
+        if window.limiter.admit_keyed(now, &[LogKey { hash, max_lines: MAX_LINES_PER_NAME }]).is_some() {
             lines.push(line);
         } else {
             window.skipped = Some((window.skipped.as_ref().map_or(0, |(count, _)| *count) + 1, line));

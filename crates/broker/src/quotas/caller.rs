@@ -45,7 +45,7 @@ impl CallerQuotas {
     ///
     /// # Errors
     /// The throttle time, if the fetch quota is exhausted.
-    pub(crate) fn fetch_space(&self) -> Result<usize, Duration> {
+    pub(crate) fn remaining_fetch_quota(&self) -> Result<usize, Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch) else { return Ok(usize::MAX) };
         quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.record_throttle(quota, pause))
     }

@@ -95,7 +95,7 @@ impl ShareService {
         });
         ShareService(Arc::new(Inner {
             shared,
-            sessions: Sessions::new(config.sessions_max),
+            sessions: Sessions::new(config.max_sessions),
             acknowledged: AcknowledgedRecords::default(),
             slots: Mutex::new(Slots { by_group: HashMap::new(), swept: Instant::now() }),
         }))

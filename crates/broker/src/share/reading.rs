@@ -156,7 +156,7 @@ impl Driver {
         for _ in 0..MAX_READ_ATTEMPTS {
             let plan = |machine: &mut SharePartition, now: MonotonicTime| {
                 machine.expire(now, &terms.limits);
-                let offsets = machine.offsets_to_read(&terms.limits, wish.records_max);
+                let offsets = machine.offsets_to_read(&terms.limits, wish.max_records);
                 (machine.next_offset(&terms.limits), offsets, machine.next_deadline().map(|until| until.since(now)))
             };
             let (from, offsets, until_a_lock_expires) = self.change(plan).0;

@@ -330,7 +330,7 @@ impl Story {
         let options = ClientOptions {
             client_id: id.to_owned(),
             retry_backoff: RETRY_BACKOFF,
-            retry_backoff_max: RETRY_BACKOFF,
+            max_retry_backoff: RETRY_BACKOFF,
             ..ClientOptions::default()
         };
         Client::unconnected(&bootstrap_servers(&layouts), options).map_err(|error| error.to_string())

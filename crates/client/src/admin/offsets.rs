@@ -98,7 +98,7 @@ impl Client {
             while !unserved.is_empty() {
                 self.probe_leaders(&mut unserved).await;
                 if !unserved.is_empty() {
-                    tokio::time::sleep(self.options().retry_backoff_max).await;
+                    tokio::time::sleep(self.options().max_retry_backoff).await;
                 }
             }
         };

@@ -186,7 +186,7 @@ impl Fetcher {
             metadata = fresh;
         }
         let mut by_leader: BTreeMap<i32, Vec<AssignedPartition>> = BTreeMap::new();
-        let pause = self.client.options().retry_backoff_max.min(Duration::from_millis(50));
+        let pause = self.client.options().max_retry_backoff.min(Duration::from_millis(50));
         for partition in self.assigned.values_mut().filter(|p| is_due(p, now)) {
             match metadata.leader(&partition.at.topic, partition.at.partition) {
                 Some(leader) => by_leader.entry(leader).or_default().push(partition.clone()),

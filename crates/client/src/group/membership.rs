@@ -210,7 +210,7 @@ impl Membership {
             }
             Err(error) if self.may_try_again(&error) => {
                 // The coordinator is moving. The new one knows this member, so nothing is lost.
-                self.heartbeat_at = Instant::now() + self.client.options().retry_backoff_max;
+                self.heartbeat_at = Instant::now() + self.client.options().max_retry_backoff;
                 Ok(true)
             }
             Err(error) => Err(error),

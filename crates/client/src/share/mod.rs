@@ -202,7 +202,7 @@ impl ShareConsumer {
             tokio::time::sleep_until(next).await;
             self.spawn_heartbeat(request);
             self.finish_requests(deadline).await;
-            next = Instant::now() + self.client.options().retry_backoff_max;
+            next = Instant::now() + self.client.options().max_retry_backoff;
         }
         self.finish_requests(deadline).await;
         for broker in self.sessions.keys().copied().collect::<Vec<_>>() {

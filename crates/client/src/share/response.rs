@@ -84,7 +84,7 @@ impl ShareConsumer {
     }
 
     fn pause(&self) -> Duration {
-        self.client.options().retry_backoff_max
+        self.client.options().max_retry_backoff
     }
 
     fn settle_sent(&mut self, broker: i32, rejections: &Rejections) {

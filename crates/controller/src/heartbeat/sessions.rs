@@ -61,8 +61,8 @@ struct Session {
     /// heartbeat.
     has_expired: bool,
     /// When the broker's inter-broker address refused a probe, unless a later probe was accepted.
-    rejected_at: Option<MonotonicTime>,
-    has_logged_rejection: bool,
+    connection_refused_at: Option<MonotonicTime>,
+    has_logged_connection_refused: bool,
     wants_shutdown: bool,
     /// While the broker stops: the first version in which it leads nothing, and when that was seen.
     leads_nothing_at: Option<(u64, MonotonicTime)>,
@@ -294,7 +294,7 @@ impl Sessions {
         session.has_expired = false;
         session.wants_shutdown = heartbeat.wants_shutdown;
         session.metadata_version = heartbeat.metadata_version;
-        session.log_rejected_address(&broker, self.timeout);
+        session.log_connection_refused(&broker, self.timeout);
         if session.offline_directories != heartbeat.offline_directories {
             session.offline_directories.clone_from(&heartbeat.offline_directories);
             effects.push(SessionEffect::DirectoriesOffline(reference, heartbeat.offline_directories.clone()));
@@ -391,10 +391,10 @@ impl Sessions {
         let Some(session) = self.by_broker.get_mut(&broker.id) else { return };
         let was_heard_since = session.stream.is_some() && session.last_heard > probe.started;
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
-        let is_rejected = result == ProbeResult::ConnectionRefused && !is_other;
-        session.rejected_at = is_rejected.then(|| session.rejected_at.unwrap_or(now));
+        let is_connection_refused = result == ProbeResult::ConnectionRefused && !is_other;
+        session.connection_refused_at = is_connection_refused.then(|| session.connection_refused_at.unwrap_or(now));
         // A process that exits also closes its stream, which starts another probe.
-        let may_be_running = was_heard_since || is_rejected && session.stream.is_some();
+        let may_be_running = was_heard_since || is_connection_refused && session.stream.is_some();
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
         }
@@ -424,8 +424,8 @@ impl Session {
             unfenced_from: None,
             offline_directories: Vec::new(),
             has_expired: false,
-            rejected_at: None,
-            has_logged_rejection: false,
+            connection_refused_at: None,
+            has_logged_connection_refused: false,
             wants_shutdown: false,
             leads_nothing_at: None,
         }
@@ -433,17 +433,20 @@ impl Session {
 
     /// When and why the session expires. A lost host refuses probes without closing its stream.
     fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
-        match self.rejected_at.is_some_and(|at| at > self.last_heard) {
+        match self.connection_refused_at.is_some_and(|at| at > self.last_heard) {
             true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::ConnectionRefused),
             false => (self.last_heard + timeout, Expiry::Silent(timeout)),
         }
     }
 
     /// Warns once if heartbeats still arrive `timeout` after the broker's address refused a probe.
-    fn log_rejected_address(&mut self, broker: &BrokerRegistration, timeout: Duration) {
-        let is_running = self.rejected_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
-        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_rejection) else { return };
-        self.has_logged_rejection = true;
+    fn log_connection_refused(&mut self, broker: &BrokerRegistration, timeout: Duration) {
+        let is_running =
+            self.connection_refused_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
+        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_connection_refused) else {
+            return;
+        };
+        self.has_logged_connection_refused = true;
         let id = broker.id;
         let host = &listener.host;
         let port = listener.port;

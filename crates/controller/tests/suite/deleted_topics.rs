@@ -109,7 +109,7 @@ fn with_topic(settings: ClusterSettings) -> World {
 }
 
 #[test]
-fn without_undelete_a_topic_with_objects_leaves_only_its_directory() {
+fn without_undelete_a_topic_with_objects_leaves_only_its_prefix() {
     let mut world = with_topic(ClusterSettings { deleted_topic_retention_ms: 0, ..ClusterSettings::default() });
     let (before, at) = (world.image.clone(), world.at("t", 0));
     step(&mut world, "remote t-0 based-on=0 end=5");

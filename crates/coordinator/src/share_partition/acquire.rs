@@ -21,8 +21,8 @@ pub struct BatchRange {
 #[derive(Debug, Clone, Copy)]
 pub struct AcquireRequest<'a> {
     pub member: &'a Str,
-    pub records_max: i64,
-    /// Whether `records_max` is exact. Otherwise the last batch is acquired as a whole.
+    pub max_records: i64,
+    /// Whether `max_records` is exact. Otherwise the last batch is acquired as a whole.
     pub is_strict: bool,
     /// About how many records an [`Acquired`] has.
     pub batch_size: i64,
@@ -46,11 +46,11 @@ struct Acquisition {
 
 impl SharePartition {
     /// How many offsets from [`next_offset`](Self::next_offset) on have to be read to acquire
-    /// `records_max` records, or all that the limits allow. Records behind a large gap are left to
+    /// `max_records` records, or all that the limits allow. Records behind a large gap are left to
     /// the next fetch, because the gap would have to be read as well.
-    pub fn offsets_to_read(&self, limits: &Limits, records_max: i64) -> i64 {
+    pub fn offsets_to_read(&self, limits: &Limits, max_records: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
-        let mut left = records_max;
+        let mut left = max_records;
         let mut available = 0;
         let mut end = from;
         let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_SKIPPED_OFFSETS;
@@ -95,7 +95,7 @@ impl SharePartition {
                 self.finish_unseen(first, batch.last);
                 continue;
             }
-            if taken.left == Some(0) || taken.count >= request.records_max {
+            if taken.left == Some(0) || taken.count >= request.max_records {
                 break;
             }
             self.take_again(first, batch.last, limits, request, &status, &mut taken);
@@ -130,7 +130,7 @@ impl SharePartition {
                 taken.left = Some(0);
             }
             taken.left = taken.left.or(few);
-            let remaining = if request.is_strict { request.records_max - taken.count } else { i64::MAX };
+            let remaining = if request.is_strict { request.max_records - taken.count } else { i64::MAX };
             let last = last.min(first.saturating_add(remaining.min(taken.left.unwrap_or(i64::MAX)) - 1));
             if last < first {
                 return;
@@ -156,7 +156,7 @@ impl SharePartition {
         taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
-        let remaining = if request.is_strict { request.records_max - taken.count } else { i64::MAX };
+        let remaining = if request.is_strict { request.max_records - taken.count } else { i64::MAX };
         let last = last.min(first.saturating_add(remaining - 1));
         if taken.left.is_none() && first == self.end && first <= last && self.end - self.start < limits.records {
             self.spans.push(first, Span { last, status: status.clone(), deliveries: 1, together: last - first + 1 });

@@ -25,7 +25,7 @@ fn acquire(
     ranges: &[(Offset, Offset)],
 ) -> Vec<(Offset, Offset, i16)> {
     let wish =
-        AcquireRequest { member: &Str::copy_from(member), records_max: max, is_strict: false, batch_size: 1_000 };
+        AcquireRequest { member: &Str::copy_from(member), max_records: max, is_strict: false, batch_size: 1_000 };
     let from = partition.next_offset(&LIMITS).unwrap_or(partition.end());
     let acquired = partition.acquire(at(0), &LIMITS, wish, from, &found(ranges));
     acquired.into_iter().map(|acquired| (acquired.first, acquired.last, acquired.deliveries)).collect()
@@ -132,7 +132,7 @@ fn in_flight_records_are_limited() {
     let limits = Limits { records: 4, ..LIMITS };
     let mut partition = partition();
     let member = Str::from("a");
-    let wish = AcquireRequest { member: &member, records_max: 3, is_strict: true, batch_size: 2 };
+    let wish = AcquireRequest { member: &member, max_records: 3, is_strict: true, batch_size: 2 };
     let first = partition.acquire(at(0), &limits, wish, 10, &found(&[(10, 11), (12, 30)]));
     assert_eq!(first.iter().map(|acquired| (acquired.first, acquired.last)).collect::<Vec<_>>(), [(10, 11), (12, 12)]);
     partition.acquire(at(0), &limits, wish, 13, &found(&[(12, 30)]));
@@ -145,7 +145,7 @@ fn in_flight_records_are_limited() {
 fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
     let limits = Limits { deliveries: 5, ..LIMITS };
     let (mut partition, member) = (partition(), Str::from("a"));
-    let wish = AcquireRequest { member: &member, records_max: 500, is_strict: false, batch_size: 500 };
+    let wish = AcquireRequest { member: &member, max_records: 500, is_strict: false, batch_size: 500 };
     let mut sizes = Vec::new();
     while let Some(from) = partition.next_offset(&limits).filter(|from| *from < 18) {
         let acquired = partition.acquire(at(0), &limits, wish, from, &found(&[(10, 11), (12, 17)]));
@@ -235,7 +235,7 @@ proptest! {
                 Step::Fetch { member, max, is_strict } => {
                     let Some(from) = partition.next_offset(&limits) else { continue };
                     let name = Str::from(member.to_string());
-                    let wish = AcquireRequest { member: &name, records_max: max, is_strict, batch_size: 7 };
+                    let wish = AcquireRequest { member: &name, max_records: max, is_strict, batch_size: 7 };
                     let batches: Vec<BatchRange> = log.iter().filter(|batch| batch.last >= from).copied().collect();
                     let acquired = partition.acquire(at(now), &limits, wish, from, &batches);
                     let count: i64 = acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum();

@@ -61,7 +61,7 @@ impl IntoResponse for Json {
         let body = self.0.to_string().into_bytes().into_boxed_slice();
         match unread::admit(body.into()) {
             Some(body) => (headers, body).into_response(),
-            None => Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_SPACE).into_response(),
+            None => Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::TOO_MANY_LARGE_RESPONSES).into_response(),
         }
     }
 }

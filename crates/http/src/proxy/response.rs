@@ -25,7 +25,7 @@ pub(super) fn no_content() -> HandlerResult {
 }
 
 pub(super) fn admit(body: String) -> Result<Bytes, Failure> {
-    unread::admit(body.into()).ok_or_else(|| Failure::new(503, unread::NO_SPACE))
+    unread::admit(body.into()).ok_or_else(|| Failure::new(503, unread::TOO_MANY_LARGE_RESPONSES))
 }
 
 #[derive(Debug, Clone)]

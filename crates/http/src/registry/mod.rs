@@ -104,7 +104,7 @@ pub(crate) async fn serve(
 ) -> axum::response::Response {
     let media_type = accepted_media_type(request.headers());
     let Response { status, body } = endpoint.respond(caller, request).await.unwrap_or_else(|rejection| rejection);
-    let no_space = || (503, Response::error(503, 503, unread::NO_SPACE).body.into());
+    let no_space = || (503, Response::error(503, 503, unread::TOO_MANY_LARGE_RESPONSES).body.into());
     let (status, body) = unread::admit(body.into()).map_or_else(no_space, |body| (status, body));
     endpoint.service.count_response(status);
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

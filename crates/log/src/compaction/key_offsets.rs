@@ -9,7 +9,7 @@ pub(crate) struct KeyOffsets {
     hasher: SipHasher13,
     slots: Vec<KeySlot>,
     keys: usize,
-    keys_max: usize,
+    max_keys: usize,
 }
 
 /// 24 bytes; all zeros means free.
@@ -23,17 +23,17 @@ struct KeySlot {
 const SLOT_BYTES: usize = size_of::<KeySlot>();
 
 impl KeyOffsets {
-    /// Allocates slots for as many keys as fit `bytes` at `load_factor`, but for no more than `records_max`.
-    pub(crate) fn new(bytes: usize, load_factor: f64, records_max: u64, hash_key: &[u8; 16]) -> KeyOffsets {
+    /// Allocates slots for as many keys as fit `bytes` at `load_factor`, but for no more than `max_records`.
+    pub(crate) fn new(bytes: usize, load_factor: f64, max_records: u64, hash_key: &[u8; 16]) -> KeyOffsets {
         let load_factor = load_factor.clamp(0.1, 0.95);
-        let wanted = (records_max as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
+        let wanted = (max_records as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
         // A search ends at a free slot, so one always has to remain.
         let count = wanted.max(16);
         KeyOffsets {
             hasher: SipHasher13::new_with_key(hash_key),
             slots: vec![KeySlot::default(); count],
             keys: 0,
-            keys_max: ((count as f64 * load_factor) as usize).min(count - 1),
+            max_keys: ((count as f64 * load_factor) as usize).min(count - 1),
         }
     }
 
@@ -41,7 +41,7 @@ impl KeyOffsets {
     pub(crate) fn put(&mut self, key: &[u8], offset: Offset) -> bool {
         let (at, is_new) = self.find(key);
         if is_new {
-            if self.keys >= self.keys_max {
+            if self.keys >= self.max_keys {
                 return false;
             }
             self.keys += 1;

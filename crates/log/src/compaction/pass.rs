@@ -116,8 +116,8 @@ impl Compaction {
     pub fn read_keys(&mut self, throttler: &dyn Throttler) -> Result<(), CompactionError> {
         let CompactionPlan { first_dirty, upto, .. } = self.plan;
         let limits = self.limits;
-        let records_max = (upto - first_dirty).max(0) as u64;
-        let mut keys = KeyOffsets::new(limits.dedupe_buffer_bytes, limits.load_factor, records_max, &limits.hash_key);
+        let max_records = (upto - first_dirty).max(0) as u64;
+        let mut keys = KeyOffsets::new(limits.dedupe_buffer_bytes, limits.load_factor, max_records, &limits.hash_key);
         let mut transactions = self.load_transactions()?;
         self.end = upto;
         let dirty = self.sources.iter().filter(|source| source.facts.next_base > first_dirty);

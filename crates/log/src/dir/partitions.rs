@@ -176,10 +176,10 @@ impl LogDirectory {
         Ok(retired.map(|entry| self.path.join(entry.name)).collect())
     }
 
-    /// Removes up to `files_max` files of a deleted partition, and the directory together with the
+    /// Removes up to `max_files` files of a deleted partition, and the directory together with the
     /// last ones. Returns whether the directory is gone. The target of a symbolic link stays, with
     /// every file that does not belong to the replica.
-    pub fn remove_retired(&self, retired: &Path, files_max: usize) -> Result<bool, DirectoryError> {
+    pub fn remove_retired(&self, retired: &Path, max_files: usize) -> Result<bool, DirectoryError> {
         let entries = match self.fs.list(retired) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(true),
             Err(error) if DanglingLink::is_cause_of(&error) => {
@@ -189,10 +189,10 @@ impl LogDirectory {
             listed => listed.context("list", retired)?,
         };
         let files: Vec<_> = entries.iter().filter(|entry| is_replica_file(entry)).collect();
-        for file in files.iter().take(files_max) {
+        for file in files.iter().take(max_files) {
             remove_if_exists(&*self.fs, &retired.join(&file.name))?;
         }
-        if files.len() > files_max {
+        if files.len() > max_files {
             return Ok(false);
         }
         self.fs.remove_directory(retired).context("remove", retired)?;

@@ -201,22 +201,22 @@ impl Journal {
 
     /// Switches flushes to the other file, if that file is free. Returns the partitions whose logs have
     /// to be flushed to their own files before [`Journal::release`]. The first call creates both files,
-    /// if there is enough disk space. Their total size grows up to `bytes_max`.
+    /// if there is enough disk space. Their total size grows up to `max_bytes`.
     ///
     /// # Errors
     /// Storage. After a transient error, call it again later.
-    pub fn turn(&self, bytes_max: u64) -> Result<Vec<TopicIdPartition>, LogError> {
-        let file_bytes_max = (bytes_max / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
+    pub fn turn(&self, max_bytes: u64) -> Result<Vec<TopicIdPartition>, LogError> {
+        let max_file_bytes = (max_bytes / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut() else {
             lock(&self.queue).has_rejected = false;
-            *other = Some(self.create(FIRST_FILE_BYTES.min(file_bytes_max))?);
+            *other = Some(self.create(FIRST_FILE_BYTES.min(max_file_bytes))?);
             return Ok(Vec::new());
         };
         let mut writer = lock(&self.writer);
         if other.is_free {
             if lock(&self.queue).is_crowded() {
-                other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(file_bytes_max);
+                other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(max_file_bytes);
             }
             let Some(full) = writer.file.take() else { return Ok(Vec::new()) };
             self.write_to(&mut writer, std::mem::replace(&mut other.file, full));

@@ -36,7 +36,7 @@ pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
 
 pub(super) struct Converter<'a> {
     pub(super) storage: &'a LogStorage,
-    pub(super) segment_bytes_max: u64,
+    pub(super) max_segment_bytes: u64,
     /// Called now and then with the number of bytes converted since the last call.
     pub(super) converted: &'a dyn Fn(u64),
 }
@@ -103,7 +103,7 @@ impl Converter<'_> {
                 break;
             };
             let header = BatchHeader::parse(&batch).map_err(unconvertible)?;
-            if output.size() > 0 && output.size() + needed > self.segment_bytes_max {
+            if output.size() > 0 && output.size() + needed > self.max_segment_bytes {
                 output.split_at(end)?;
             }
             output.push(&batch)?;
@@ -312,7 +312,7 @@ mod tests {
         for skip in 0.. {
             let fs = MemoryFs::new();
             let storage = mixed_segment(&fs);
-            let converter = Converter { storage: &storage, segment_bytes_max: 290, converted: &|_| () };
+            let converter = Converter { storage: &storage, max_segment_bytes: 290, converted: &|_| () };
             fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
             let is_done = converter.convert_all().is_ok();
             fs.crash();

@@ -80,7 +80,7 @@ impl LogOpening {
                 let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
                 let converted = |bytes| report(OpeningWork::Converted(bytes));
                 let converter =
-                    Converter { storage: &storage, segment_bytes_max: MAX_SEGMENT_BYTES, converted: &converted };
+                    Converter { storage: &storage, max_segment_bytes: MAX_SEGMENT_BYTES, converted: &converted };
                 Log::load_log(self, converter.convert_all()?, &checked, keeping)
             }
             opened => opened,

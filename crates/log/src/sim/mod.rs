@@ -114,7 +114,7 @@ impl MemoryFs {
 
     /// Limits how many files can be open at the same time; opening one more fails with `EMFILE`.
     pub fn set_handles_max(&self, handles: usize) {
-        self.state().handles_max = handles;
+        self.state().max_handles = handles;
     }
 
     /// Limits how many more files can be opened, including directories that are listed or synced,

@@ -35,7 +35,7 @@ pub(super) struct FsState {
     /// Paths of the open handles, their limit, and how many more may be opened regardless of how
     /// many are closed.
     pub(super) handles: Arc<Mutex<Vec<PathBuf>>>,
-    pub(super) handles_max: usize,
+    pub(super) max_handles: usize,
     pub(super) handles_left: u64,
     pub(super) handles_rejected: u64,
     /// Failed write-backs of all files.
@@ -98,7 +98,7 @@ impl Default for FsState {
             is_case_insensitive: false,
             waited: Vec::new(),
             handles: Arc::default(),
-            handles_max: usize::MAX,
+            max_handles: usize::MAX,
             handles_left: u64::MAX,
             handles_rejected: 0,
             failed_write_backs: FailedWriteBacks::default(),
@@ -184,7 +184,7 @@ impl FsState {
     /// Counts one more open file, or fails if the limit is reached.
     pub(super) fn handle(&mut self, path: &Path) -> io::Result<Handle> {
         let mut all = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.handles_left == 0 || all.len() >= self.handles_max {
+        if self.handles_left == 0 || all.len() >= self.max_handles {
             self.handles_rejected += 1;
             return Err(Errno::MFILE.into());
         }

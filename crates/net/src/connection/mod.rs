@@ -47,7 +47,7 @@ const SPENT_CHECK: Duration = Duration::from_secs(1);
 /// The time for a connection in a slot reserved for brokers to begin HTTP/2 or send its first request.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// The maximum size of the first Kafka request in a slot reserved for brokers.
-const MAX_FIRST_OF_BROKER_BYTES: usize = 4 << 10;
+const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
 /// The maximum number of rounds in one poll, before yielding to the thread's other connections.
 const MAX_ROUNDS: usize = 16;
 
@@ -340,7 +340,8 @@ impl Connection {
     fn limit_frames(&mut self) {
         let limits = self.identity.frame_limits();
         let is_proven = !self.admission.brokers_only || self.is_from_broker;
-        let usual_max = if is_proven { self.shared.config.socket_request_max_bytes } else { MAX_FIRST_OF_BROKER_BYTES };
+        let usual_max =
+            if is_proven { self.shared.config.socket_request_max_bytes } else { MAX_FIRST_BROKER_REQUEST_BYTES };
         let (min, max) = limits.unwrap_or((MIN_HEADER_BYTES, usual_max));
         self.reader.set_limits(min, max);
     }

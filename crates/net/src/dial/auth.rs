@@ -94,10 +94,10 @@ impl SaslCredentials {
         &self,
         stream: Stream,
         client_id: Option<Str>,
-        response_bytes_max: usize,
+        max_response_bytes: usize,
     ) -> PipelinedExchange {
         let session = Session { auth: self.clone(), renew_at: stream.renew_session_at };
-        PipelinedExchange::start_renewing(stream, client_id, response_bytes_max, session)
+        PipelinedExchange::start_renewing(stream, client_id, max_response_bytes, session)
     }
 
     pub(crate) async fn begin(&self) -> io::Result<(ClientAuthenticator, Vec<u8>)> {

@@ -144,12 +144,12 @@ impl HttpClient {
     }
 }
 
-async fn exchange(request: RequestBuilder, bytes_max: usize) -> Result<(StatusCode, Bytes), HttpError> {
+async fn exchange(request: RequestBuilder, max_bytes: usize) -> Result<(StatusCode, Bytes), HttpError> {
     let mut response = request.send().await?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
-        if body.len() + chunk.len() > bytes_max {
-            return Err(HttpError { text: format!("the response exceeds {bytes_max} bytes"), is_final: false });
+        if body.len() + chunk.len() > max_bytes {
+            return Err(HttpError { text: format!("the response exceeds {max_bytes} bytes"), is_final: false });
         }
         body.extend_from_slice(&chunk);
     }

@@ -35,7 +35,7 @@ pub struct ProviderTimeouts {
     /// The initial backoff between attempts at startup, which doubles after each attempt.
     pub backoff: Duration,
     /// The total time for retries at startup.
-    pub backoff_max: Duration,
+    pub max_backoff: Duration,
 }
 
 /// A failed request to a provider. The message names the provider and contains no secret.
@@ -133,7 +133,7 @@ impl Provider {
                     Ok(result) => return Ok(result),
                     Err(error) => error,
                 };
-                let left = self.timeouts.backoff_max.saturating_sub(began.elapsed());
+                let left = self.timeouts.max_backoff.saturating_sub(began.elapsed());
                 if error.is_final || left.is_zero() {
                     return Err(error.text);
                 }

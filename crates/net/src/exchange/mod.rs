@@ -27,12 +27,12 @@ use crate::stream::Stream;
 pub struct Exchange {
     stream: Stream,
     encoder: Encoder,
-    response_bytes_max: usize,
+    max_response_bytes: usize,
 }
 
 impl Exchange {
-    pub fn new(stream: Stream, client_id: Option<Str>, response_bytes_max: usize) -> Exchange {
-        Exchange { stream, encoder: Encoder::new(client_id), response_bytes_max }
+    pub fn new(stream: Stream, client_id: Option<Str>, max_response_bytes: usize) -> Exchange {
+        Exchange { stream, encoder: Encoder::new(client_id), max_response_bytes }
     }
 
     /// Sends a request and waits for the response.
@@ -55,7 +55,7 @@ impl Exchange {
             write_frame(&mut self.stream, frame).await?;
             // Start small: most responses are short, and a decoded response keeps its whole buffer alive.
             let mut buffer = BytesMut::with_capacity(512);
-            let response = read_frame(&mut self.stream, &mut buffer, self.response_bytes_max).await?;
+            let response = read_frame(&mut self.stream, &mut buffer, self.max_response_bytes).await?;
             if !buffer.is_empty() {
                 return Err(ExchangeError::invalid("a response without a request"));
             }

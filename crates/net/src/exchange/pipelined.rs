@@ -37,14 +37,14 @@ struct Outgoing {
 
 impl PipelinedExchange {
     /// Starts the tasks on the caller's runtime.
-    pub fn start(stream: Stream, client_id: Option<Str>, response_bytes_max: usize) -> PipelinedExchange {
-        PipelinedExchange::start_renewing(stream, client_id, response_bytes_max, NoSession)
+    pub fn start(stream: Stream, client_id: Option<Str>, max_response_bytes: usize) -> PipelinedExchange {
+        PipelinedExchange::start_renewing(stream, client_id, max_response_bytes, NoSession)
     }
 
     pub(crate) fn start_renewing(
         stream: Stream,
         client_id: Option<Str>,
-        response_bytes_max: usize,
+        max_response_bytes: usize,
         renewal: impl Renewal,
     ) -> PipelinedExchange {
         let (reader, writer) = stream.into_split();
@@ -53,7 +53,7 @@ impl PipelinedExchange {
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
         let writing = tokio::spawn(boxed(sender.write_all(to_write, renewal)));
         let failure = Arc::default();
-        let reading = tokio::spawn(boxed(read_all(reader, to_read, response_bytes_max, Arc::clone(&failure))));
+        let reading = tokio::spawn(boxed(read_all(reader, to_read, max_response_bytes, Arc::clone(&failure))));
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
@@ -176,12 +176,12 @@ impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
 async fn read_all(
     mut socket: impl AsyncRead + Unpin,
     mut expected: mpsc::Receiver<oneshot::Sender<Bytes>>,
-    response_bytes_max: usize,
+    max_response_bytes: usize,
     failure: Arc<OnceLock<io::Error>>,
 ) {
     let mut buffer = BytesMut::new();
     loop {
-        let frame = match read_frame(&mut socket, &mut buffer, response_bytes_max).await {
+        let frame = match read_frame(&mut socket, &mut buffer, max_response_bytes).await {
             Ok(frame) => frame,
             Err(error) => {
                 if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::PermissionDenied) {

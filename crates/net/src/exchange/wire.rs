@@ -95,15 +95,15 @@ pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: F
 pub(super) async fn read_frame(
     socket: &mut (impl AsyncRead + Unpin),
     buffer: &mut BytesMut,
-    bytes_max: usize,
+    max_bytes: usize,
 ) -> io::Result<Bytes> {
     fill(socket, buffer, 4).await?;
-    if buffer.starts_with(&TLS_ALERT) && bytes_max < (usize::from(TLS_ALERT[0]) << 24) {
+    if buffer.starts_with(&TLS_ALERT) && max_bytes < (usize::from(TLS_ALERT[0]) << 24) {
         let why = "plaintext on a TLS port: set security.protocol to SSL or SASL_SSL";
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     let length = buffer.get_u32() as usize;
-    if length > bytes_max {
+    if length > max_bytes {
         let why = format!("the peer does not speak Kafka's protocol, or its response is too long ({length} bytes)");
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }

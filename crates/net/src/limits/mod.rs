@@ -133,7 +133,7 @@ impl ConnectionLimits {
 
     /// The limit on a listener's unauthenticated connections: half of the free slots. Otherwise such connections could
     /// exhaust `max.connections` before any of them is evicted.
-    pub(crate) fn pending_authentications_max(&self, listener: &ListenerLimiter) -> usize {
+    pub(crate) fn max_pending_authentications(&self, listener: &ListenerLimiter) -> usize {
         (listener.permits.available().min(self.clients.available()) / 2).max(MIN_PENDING_AUTHENTICATIONS)
     }
 

@@ -60,7 +60,7 @@ impl Protocol for BrokerProtocol {
         let with_brokers = self.listener.http2.is_some();
         let pending = &self.listener.pending_authentications;
         let handshakes = &self.listener.handshakes;
-        let share = limits.pending_authentications_max(&self.limiter);
+        let share = limits.max_pending_authentications(&self.limiter);
         let most = self.threads.config().max_pending_authentications;
         if with_brokers {
             pending.make_space_soon(share, handshakes).await;

@@ -27,7 +27,7 @@ const KEYS: &str = include_str!("../../../sasl/testdata/keys.json");
 const TOKENS: &str = include_str!("../../../sasl/testdata/tokens.txt");
 const LIMIT: Duration = Duration::from_secs(60);
 const WAIT_TIMEOUT: ProviderTimeouts =
-    ProviderTimeouts { connect_timeout: LIMIT, read_timeout: LIMIT, backoff: Duration::ZERO, backoff_max: LIMIT };
+    ProviderTimeouts { connect_timeout: LIMIT, read_timeout: LIMIT, backoff: Duration::ZERO, max_backoff: LIMIT };
 
 struct Metadata;
 

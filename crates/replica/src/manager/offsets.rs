@@ -107,7 +107,7 @@ impl ReplicaManager {
     }
 
     /// Handles ListOffsets as before Kafka 0.10.1: the start offsets of segments that were last written at `timestamp`
-    /// or earlier, and the log end. The latest come first, at most `offsets_max`. May wait for the disk.
+    /// or earlier, and the log end. The latest come first, at most `max_offsets`. May wait for the disk.
     ///
     /// # Errors
     /// [`FetchError`].
@@ -115,9 +115,9 @@ impl ReplicaManager {
         &self,
         at: TopicIdPartition,
         timestamp: i64,
-        offsets_max: usize,
+        max_offsets: usize,
     ) -> Result<Vec<Offset>, FetchError> {
-        self.replica(at)?.list_segment_offsets(timestamp, offsets_max)
+        self.replica(at)?.list_segment_offsets(timestamp, max_offsets)
     }
 
     /// The largest leader epoch in the log that is not later than `epoch`, and the offset after its

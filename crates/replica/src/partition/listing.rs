@@ -206,7 +206,7 @@ impl Partition {
 
     /// Serves ListOffsets of version 0: the start offsets of segments that were last written at `timestamp`
     /// or earlier, and the end of the committed records.
-    pub fn list_segment_offsets(&self, timestamp: i64, offsets_max: usize) -> Result<Vec<Offset>, FetchError> {
+    pub fn list_segment_offsets(&self, timestamp: i64, max_offsets: usize) -> Result<Vec<Offset>, FetchError> {
         let state = self.state.lock();
         self.serving_leader(&state, None)?;
         let high_watermark = state.high_watermark;
@@ -234,7 +234,7 @@ impl Partition {
                 }
             }
         }
-        let mut offsets: Vec<Offset> = known.into_iter().rev().take(offsets_max).collect();
+        let mut offsets: Vec<Offset> = known.into_iter().rev().take(max_offsets).collect();
         // Consumers do not see records that are not committed.
         if offsets.iter().any(|offset| *offset > high_watermark) {
             offsets.retain(|offset| *offset < high_watermark);

@@ -106,16 +106,16 @@ impl Partition {
         mut based_on: MirrorLog,
         mut batches: &[RecordBatch],
     ) -> Result<(), AppendError> {
-        let bytes_max = self.settings.read().log.segment_bytes.min(APPEND_BYTES) as usize;
+        let max_bytes = self.settings.read().log.segment_bytes.min(APPEND_BYTES) as usize;
         while let Some(first) = batches.first() {
             let mut count = 1;
             let mut size = first.size_in_bytes();
-            while let Some(next) = batches.get(count).filter(|next| size + next.size_in_bytes() <= bytes_max) {
+            while let Some(next) = batches.get(count).filter(|next| size + next.size_in_bytes() <= max_bytes) {
                 count += 1;
                 size += next.size_in_bytes();
             }
             // Followers could not receive a batch of this size.
-            if size > self.core.config.batch_bytes_max {
+            if size > self.core.config.max_batch_bytes {
                 let message = format!("a batch of {size} bytes exceeds socket.request.max.bytes: raise that setting");
                 return Err(AppendError::Invalid { code: ErrorCode::MessageTooLarge, message, records: Vec::new() });
             }

@@ -76,7 +76,7 @@ impl Peer<'_> {
             .connect_with_connector(raftsman_net::connector(CONNECT_TIMEOUT, config.inter_broker_security.clone()))
             .await
             .map_err(failed)?;
-        let client = ReplicationClient::new(channel).max_decoding_message_size(2 * PAGE_BYTES + config.batch_bytes_max);
+        let client = ReplicationClient::new(channel).max_decoding_message_size(2 * PAGE_BYTES + config.max_batch_bytes);
         Ok(self.client.insert(client).clone())
     }
 }

@@ -42,7 +42,7 @@ enum StreamEnd {
 
 /// Keeps the stream open while any partition follows over it.
 pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
-    let policy = Backoff { initial: FIRST_BACKOFF, max: core.config.reconnect_backoff_max };
+    let policy = Backoff { initial: FIRST_BACKOFF, max: core.config.max_reconnect_backoff };
     let mut backoff = Duration::ZERO;
     let mut reported: Option<Instant> = None;
     while let Some(address) = stream.wait_until_needed().await {
@@ -122,8 +122,8 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
         .await
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.
-    let frame_bytes_max = core.config.frame_bytes + core.config.batch_bytes_max + MAX_FRAME_OVERHEAD_BYTES;
-    let replied = tokio::time::timeout(CONNECT_TIMEOUT, replicate(channel, frames, frame_bytes_max)).await;
+    let max_frame_bytes = core.config.frame_bytes + core.config.max_batch_bytes + MAX_FRAME_OVERHEAD_BYTES;
+    let replied = tokio::time::timeout(CONNECT_TIMEOUT, replicate(channel, frames, max_frame_bytes)).await;
     match replied {
         Ok(Ok(incoming)) => Ok(incoming),
         Ok(Err(status)) => Err(ended(status)),

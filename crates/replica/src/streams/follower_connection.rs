@@ -18,8 +18,8 @@ const RETRY_TICK: Duration = Duration::from_millis(10);
 /// out.
 ///
 /// Frames may be taken as soon as the connection is dialled; the first one is the hello. Call
-/// [`connected`](FollowerConnection::connected) when the leader has responded, and
-/// [`ended`](FollowerConnection::ended) when the connection is over.
+/// [`on_connected`](FollowerConnection::on_connected) when the leader has responded, and
+/// [`on_end`](FollowerConnection::on_end) when the connection is over.
 pub(crate) struct FollowerConnection {
     core: Arc<Core>,
     stream: Arc<FetchStream>,

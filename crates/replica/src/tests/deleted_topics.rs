@@ -284,7 +284,7 @@ fn a_rollback_to_kafka_hides_kept_replicas() {
 }
 
 #[test]
-fn the_lowest_live_broker_empties_abandoned_directories_after_the_delay_and_no_others() {
+fn the_lowest_live_broker_empties_abandoned_prefixes_after_the_delay_and_no_others() {
     static BUCKET: LazyLock<Arc<MemoryBucket>> = LazyLock::new(Arc::default);
     let cluster = Cluster::configured(2, 1, |config| {
         config.remote =

@@ -19,14 +19,14 @@ pub struct LeaderFrameReader {
     received: Received,
     /// The length of the next message, once its prefix is read.
     length: Option<usize>,
-    frame_bytes_max: usize,
+    max_frame_bytes: usize,
     /// The number of data entries in the previous frame, as an estimate for the next.
     entries: usize,
 }
 
 impl LeaderFrameReader {
-    pub fn new(body: Body, frame_bytes_max: usize) -> LeaderFrameReader {
-        LeaderFrameReader { body, received: Received::default(), length: None, frame_bytes_max, entries: 0 }
+    pub fn new(body: Body, max_frame_bytes: usize) -> LeaderFrameReader {
+        LeaderFrameReader { body, received: Received::default(), length: None, max_frame_bytes, entries: 0 }
     }
 
     /// The next frame, or `None` at the end of the stream. This method is cancel safe.
@@ -50,7 +50,7 @@ impl LeaderFrameReader {
     fn decode(&mut self) -> Result<Option<LeaderFrame>, Status> {
         if self.length.is_none() && self.received.remaining() >= PREFIX_BYTES {
             let (compression, length, limit) =
-                (self.received.get_u8(), self.received.get_u32() as usize, self.frame_bytes_max);
+                (self.received.get_u8(), self.received.get_u32() as usize, self.max_frame_bytes);
             if compression != 0 {
                 return Err(Status::internal("a replication frame is compressed"));
             }

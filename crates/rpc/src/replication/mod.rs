@@ -77,7 +77,7 @@ impl<T: Replication + Clone> Service<Request<Body>> for Server<T> {
 pub async fn replicate(
     mut channel: impl Service<Request<Body>, Response = Response<Body>, Error: Into<StdError>>,
     frames: impl Stream<Item = FollowerFrame> + Send + 'static,
-    frame_bytes_max: usize,
+    max_frame_bytes: usize,
 ) -> Result<LeaderFrameReader, Status> {
     let body = EncodeBody::new_client(ProstEncoder::new(BufferSettings::default()), frames.map(Ok), None, None);
     let request = Request::post(REPLICATE).header(TE, "trailers").header(CONTENT_TYPE, GRPC_CONTENT_TYPE);
@@ -88,7 +88,7 @@ pub async fn replicate(
     if !response.status().is_success() {
         return Err(Status::unavailable(format!("unexpected HTTP status {}", response.status())));
     }
-    Ok(LeaderFrameReader::new(response.into_body(), frame_bytes_max))
+    Ok(LeaderFrameReader::new(response.into_body(), max_frame_bytes))
 }
 
 fn transport_error(error: impl Into<StdError>) -> Status {

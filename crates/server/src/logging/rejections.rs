@@ -24,7 +24,7 @@ pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
         let principal = hasher.hash_one(&caller.principal);
         let subject =
             hasher.hash_one((principal, caller.address, operation, resource_type, name, discriminant(&cause)));
-        let keys = [LogKey { hash: principal, lines_max: LINES_PER_PRINCIPAL }, LogKey { hash: subject, lines_max: 1 }];
+        let keys = [LogKey { hash: principal, max_lines: LINES_PER_PRINCIPAL }, LogKey { hash: subject, max_lines: 1 }];
         let now = MonotonicTime::from_start(started.elapsed());
         let Some(left_out) = limiter.lock().admit_keyed(now, &keys) else { return };
         tracing::info!(

@@ -80,7 +80,7 @@ pub(crate) fn broker_config(
         reads_from_nearest: settings
             .get(node::REPLICA_SELECTOR_CLASS)
             .is_some_and(|class| class.trim().ends_with(NEAREST)),
-        fetch_sessions_max: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
+        max_fetch_sessions: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         fetchers: replica_fetchers(settings, Machine::detect())?,
         recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,

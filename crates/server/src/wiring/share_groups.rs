@@ -41,7 +41,7 @@ pub(crate) fn share_groups(config: &ServerConfig) -> Result<ShareConfig, ConfigE
             max_size: settings.number(node::GROUP_SHARE_MAX_SIZE)?,
             ..ShareGroupConfig::default()
         },
-        sessions_max: settings.number(node::GROUP_SHARE_MAX_SHARE_SESSIONS)?,
+        max_sessions: settings.number(node::GROUP_SHARE_MAX_SHARE_SESSIONS)?,
         delivery_count: limit(
             settings,
             [

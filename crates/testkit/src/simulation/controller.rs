@@ -35,7 +35,7 @@ pub(crate) struct ControllerSetup {
     pub session_timeout: Duration,
     pub settings: ClusterSettings,
     /// The longest time that a sync takes, in microseconds.
-    pub sync_us_max: u64,
+    pub max_sync_us: u64,
 }
 
 /// The product's controller actor on a [`SimRaft`], driven as the product drives it.
@@ -282,7 +282,7 @@ impl ControllerProcess {
         if self.raft.needs_sync() {
             if self.syncing_since.is_none() {
                 self.syncing_since = Some(self.now());
-                let wait = env.between(50, self.setup.sync_us_max.max(51));
+                let wait = env.between(50, self.setup.max_sync_us.max(51));
                 self.set_timer(env, Duration::from_micros(wait), NodeTimer::RaftSynced);
             }
         } else if self.syncing_since.is_none() {

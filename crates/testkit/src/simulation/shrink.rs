@@ -74,8 +74,8 @@ fn candidates(scenario: &Scenario) -> Vec<Scenario> {
     for fault in &scenario.faults {
         less(&|s| s.faults.retain(|kept| kept != fault));
     }
-    less(&|s| s.faults_max = s.faults_max.min(200) / 2);
-    less(&|s| s.faults_max = s.faults_max.min(200).saturating_sub(1));
+    less(&|s| s.max_faults = s.max_faults.min(200) / 2);
+    less(&|s| s.max_faults = s.max_faults.min(200).saturating_sub(1));
     candidates
 }
 

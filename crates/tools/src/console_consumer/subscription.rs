@@ -41,7 +41,7 @@ impl Subscription {
         tokio::spawn(boxed(async move {
             let options = client.options();
             while !sender.is_closed() {
-                tokio::time::sleep(options.metadata_max_age.max(options.retry_backoff_max)).await;
+                tokio::time::sleep(options.metadata_max_age.max(options.max_retry_backoff)).await;
                 // A cluster that does not answer is reported elsewhere.
                 let Ok(found) = self.look(&client).await else { continue };
                 // A broker that lags misses new partitions, so a second answer must confirm that

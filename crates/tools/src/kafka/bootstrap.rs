@@ -36,13 +36,13 @@ pub fn connect_within(
                 Err(error) if is_temporary(&error) => error.into(),
                 Err(error) => return Err(error.into()),
             };
-            if started.elapsed() + options.retry_backoff_max >= timeout {
+            if started.elapsed() + options.max_retry_backoff >= timeout {
                 return Err(failure);
             }
             if let Some(report) = options.on_long_wait.filter(|_| started.elapsed() >= REPORT_AFTER) {
                 report(&format!("{failure} (timeout: {timeout:?})"));
             }
-            tokio::time::sleep(options.retry_backoff_max).await;
+            tokio::time::sleep(options.max_retry_backoff).await;
         }
     })
 }

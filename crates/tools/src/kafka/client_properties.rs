@@ -75,7 +75,7 @@ impl ClientProperties {
         self.get("bootstrap.servers");
         let defaults = ClientOptions::default();
         let retry_backoff = self.millis("retry.backoff.ms")?.unwrap_or(defaults.retry_backoff);
-        let retry_backoff_max = self.millis("retry.backoff.max.ms")?;
+        let max_retry_backoff = self.millis("retry.backoff.max.ms")?;
         Ok(ClientOptions {
             client_id: self.get("client.id").unwrap_or(client_id).to_owned(),
             security: self.security()?,
@@ -83,7 +83,7 @@ impl ClientProperties {
             request_timeout: self.millis("request.timeout.ms")?.unwrap_or(defaults.request_timeout),
             api_timeout: self.millis("default.api.timeout.ms")?.unwrap_or(defaults.api_timeout),
             retry_backoff,
-            retry_backoff_max: retry_backoff_max.unwrap_or(defaults.retry_backoff_max.max(retry_backoff)),
+            max_retry_backoff: max_retry_backoff.unwrap_or(defaults.max_retry_backoff.max(retry_backoff)),
             metadata_max_age: self.millis("metadata.max.age.ms")?.unwrap_or(METADATA_MAX_AGE),
             on_long_wait: Some(super::bootstrap::report_wait),
             ..defaults

@@ -159,10 +159,10 @@ async fn list_segments(
     }
     let at = find(ctx, topic, asked)?;
     params.await_commits(ctx, at, asked).await;
-    let offsets_max = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
+    let max_offsets = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
     let replicas = ctx.state.replicas.clone();
     let timestamp = asked.timestamp;
-    let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, offsets_max));
+    let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, max_offsets));
     // If the task does not run, the broker is stopping.
     let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
     listed.map_err(|error| error_for_version(0, error.error_code()))

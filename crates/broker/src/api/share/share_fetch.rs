@@ -43,7 +43,7 @@ pub async fn handle(
 ) -> Result<HandlerResponse<ShareFetchResponse>, CloseReason> {
     let group = request.group_id.clone();
     let member = request.member_id.clone();
-    let space = ctx.quotas.fetch_space();
+    let space = ctx.quotas.remaining_fetch_quota();
     let mut memory = ctx.state.responses.reservation();
     let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
         Ok((group, member)) => {
@@ -224,19 +224,19 @@ impl Fetch<'_> {
     /// full.
     async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
-        let bytes_max =
+        let max_bytes =
             usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes).min(quota_bytes);
         let mut bytes = 0;
         let mut space = i64::from(request.max_records);
         let mut is_full = false;
         while space > 0
             && !is_full
-            && (bytes == 0 || bytes < bytes_max)
+            && (bytes == 0 || bytes < max_bytes)
             && let Some(at) = self.partitions.take_due()
         {
             // If the request is dropped while it reads, the next one reads this partition.
             self.partitions.look_again(at, Some(Duration::ZERO));
-            match self.read_one(at, space, bytes_max.saturating_sub(bytes), bytes == 0).await {
+            match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes == 0).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
                     is_full = batches.is_response_full;
@@ -261,7 +261,7 @@ impl Fetch<'_> {
     async fn read_one(
         &mut self,
         at: TopicIdPartition,
-        records_max: i64,
+        max_records: i64,
         max_bytes: usize,
         at_least_one: bool,
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
@@ -273,7 +273,7 @@ impl Fetch<'_> {
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let acquire = AcquireRequest {
             member: self.member,
-            records_max,
+            max_records,
             is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
             batch_size: i64::from(self.request.batch_size.max(1)),
         };

@@ -140,7 +140,7 @@ impl TestBroker {
             share_states,
             share,
             client_metrics: ClientMetrics::default(),
-            fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+            fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),
             quotas,
             config,

@@ -16,7 +16,7 @@ use super::ControllerError;
 const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 /// With less time than this left, a controller is not asked, because an interrupted request has an
 /// unknown outcome.
-const MIN_ATTEMPT: Duration = Duration::from_millis(100);
+const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long it takes to detect a controller that has stopped or is behind a network partition.
@@ -100,7 +100,7 @@ impl Controllers {
     /// The next address to try. Pauses after each full round. `None` if the deadline is near or no
     /// controller is configured.
     pub(crate) async fn next_address(&self, search: &mut Search, deadline: Instant) -> Option<String> {
-        if Instant::now() + MIN_ATTEMPT > deadline {
+        if Instant::now() + MIN_ATTEMPT_TIMEOUT > deadline {
             return None;
         }
         if let Some(hint) = search.hint.take() {

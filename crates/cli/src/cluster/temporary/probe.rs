@@ -27,7 +27,7 @@ impl Probe {
             client_id: ID.to_owned(),
             security: security.clone(),
             retry_backoff: BACKOFF.initial,
-            retry_backoff_max: BACKOFF.max,
+            max_retry_backoff: BACKOFF.max,
             ..ClientOptions::default()
         };
         let client = |node: &&Node| {

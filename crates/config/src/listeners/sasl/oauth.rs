@@ -114,7 +114,7 @@ fn provider(
     values: &impl CredentialValues,
     options: &Options,
     url: Setting<String>,
-    [backoff, backoff_max]: [Setting<i64>; 2],
+    [backoff, max_backoff]: [Setting<i64>; 2],
 ) -> Result<Option<Provider>, String> {
     let Some(text) = values.text(url) else { return Ok(None) };
     let timeout = |setting| values.millis::<i32>(setting).map(|limit| limit.filter(|limit| !limit.is_zero()));
@@ -122,7 +122,7 @@ fn provider(
         connect_timeout: timeout(node::SASL_LOGIN_CONNECT_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
         read_timeout: timeout(node::SASL_LOGIN_READ_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
         backoff: values.millis(backoff)?.unwrap_or_default(),
-        backoff_max: values.millis(backoff_max)?.unwrap_or_default(),
+        max_backoff: values.millis(max_backoff)?.unwrap_or_default(),
     };
     let java = values.java_options();
     let ssl = |key: &str| options.get(key).cloned().or_else(|| java.get(key).map(str::to_owned));

@@ -72,7 +72,8 @@ pub(crate) async fn part(State(console): State<Shared>, user: ConsoleUser, query
             Meaning::Plain => return Err(rejection("it names no schema".to_owned())),
         };
     }
-    let bytes = unread::admit(bytes).ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_SPACE))?;
+    let bytes = unread::admit(bytes)
+        .ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::TOO_MANY_LARGE_RESPONSES))?;
     Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], bytes).into_response())
 }
 

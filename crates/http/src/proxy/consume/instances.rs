@@ -92,7 +92,7 @@ impl Instance {
         if all.contains_key(&key) {
             return Err(Failure::new(40902, format!("the consumer instance {name} exists already")));
         }
-        let most = proxy.options.consumers_max;
+        let most = proxy.options.max_consumers;
         let share = if key.0 == Principal::anonymous() { most } else { most.div_ceil(2) };
         if all.len() >= most || all.keys().filter(|other| other.0 == key.0).count() >= share {
             return Err(Failure::new(

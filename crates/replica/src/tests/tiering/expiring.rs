@@ -105,7 +105,7 @@ fn copying_goes_on_when_the_records_of_a_lost_manifest_are_deleted() {
 }
 
 #[test]
-fn a_topic_that_is_no_longer_tiered_starts_at_its_local_start_and_empties_its_directory() {
+fn a_topic_that_is_no_longer_tiered_starts_at_its_local_start_and_empties_its_prefix() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     tiering.set(&[("local.retention.ms", "-1")]);

@@ -216,7 +216,7 @@ fn rules_are_stored_and_merged_by_name() {
 }
 
 #[test]
-fn a_compatibility_group_is_checked_automatically() {
+fn a_compatibility_group_is_checked_independently() {
     Rig::after(
         r#"
         PUT /config/s {"compatibilityGroup":"major"}

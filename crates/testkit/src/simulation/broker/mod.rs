@@ -70,7 +70,7 @@ pub(crate) struct BrokerSetup {
     pub controllers: Vec<i32>,
     pub durability: Durability,
     /// The longest time that a sync takes, in microseconds.
-    pub sync_us_max: u64,
+    pub max_sync_us: u64,
     /// Whether compaction and retention run often.
     pub living: bool,
     /// Set if the broker has two log directories. Moves between them start until this time.
@@ -363,7 +363,7 @@ impl BrokerProcess {
         if self.flushes.is_empty() {
             self.flushes = self.replicas.begin_flush();
             if !self.flushes.is_empty() && !self.stalled {
-                let us = env.between(40, self.setup.sync_us_max.max(41));
+                let us = env.between(40, self.setup.max_sync_us.max(41));
                 self.set_timer(env, Duration::from_micros(us) + self.sync_delay, NodeTimer::Flushed);
             }
         }

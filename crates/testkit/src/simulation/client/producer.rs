@@ -34,11 +34,11 @@ pub(crate) struct ProducerSetup {
     pub idempotent: bool,
     /// Whether records have keys, and some are tombstones: the topic is compacted.
     pub keyed: bool,
-    pub in_flight_max: usize,
+    pub max_in_flight: usize,
     pub request_timeout: Duration,
     pub delivery_timeout: Duration,
     /// The longest pause between two batches, in milliseconds.
-    pub pause_ms_max: u64,
+    pub max_pause_ms: u64,
 }
 
 /// A producer to one partition that retries like librdkafka: in order, until the batch expires.
@@ -97,16 +97,16 @@ impl Producer {
     /// controller.
     pub fn can_write(&self, observer: &Observer) -> bool {
         let is_known = self.producer_id.is_some() || !self.setup.idempotent;
-        is_known && self.setup.acks != Acks::None && !self.times_out(observer)
+        is_known && self.setup.acks != Acks::None && !self.can_never_complete(observer)
     }
 
     /// Whether every batch is answered, or can never be.
     pub fn is_done(&self, observer: &Observer) -> bool {
-        self.queue.is_empty() || self.times_out(observer)
+        self.queue.is_empty() || self.can_never_complete(observer)
     }
 
     /// Whether its topic is deleted, or its partition can never have a leader again.
-    fn times_out(&self, observer: &Observer) -> bool {
+    fn can_never_complete(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let topic = image.topics.values().find(|topic| topic.name == self.setup.topic);
         topic
@@ -117,7 +117,7 @@ impl Producer {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.env.millis(1, self.setup.pause_ms_max);
+                let pause = context.env.millis(1, self.setup.max_pause_ms);
                 context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
                 self.expire(context);
                 if !context.faults_over || context.writes_on {
@@ -175,7 +175,7 @@ impl Producer {
     /// unknown. Once the faults are over nothing expires, because every batch has to be answered.
     fn expire(&mut self, context: &mut ClientContext<'_>) {
         let now = context.env.now();
-        if context.faults_over && !self.times_out(context.observer) {
+        if context.faults_over && !self.can_never_complete(context.observer) {
             return;
         }
         if self.queue.front().is_some_and(|batch| now >= batch.expires) {
@@ -254,7 +254,7 @@ impl Producer {
             if self.queue[index].in_flight.is_some() {
                 continue;
             }
-            if in_flight >= self.setup.in_flight_max || !self.send_batch(index, at, leader.0, context) {
+            if in_flight >= self.setup.max_in_flight || !self.send_batch(index, at, leader.0, context) {
                 break;
             }
         }

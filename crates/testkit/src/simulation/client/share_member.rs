@@ -29,7 +29,7 @@ pub(crate) struct ShareMemberSetup {
     pub topic: Arc<str>,
     pub limits: Limits,
     /// The longest time that it takes to process a record.
-    pub works_ms_max: u64,
+    pub max_works_ms: u64,
     /// The mean number of steps before it leaves, vanishes or hangs.
     pub stays: u32,
 }
@@ -130,7 +130,7 @@ impl ShareMember {
             added: Vec::new(),
             said: Vec::new(),
             renews: false,
-            records_max: 0,
+            max_records: 0,
             limits: self.setup.limits,
         }
     }
@@ -158,8 +158,8 @@ impl ShareMember {
             let said = if epoch == FIRST { Vec::new() } else { session.decide(context) };
             let renews =
                 said.iter().flat_map(|(_, batches)| batches).any(|b| b.kinds.contains(&Acknowledgement::Renew));
-            let records_max = if context.faults_over { 100 } else { context.env.between(1, 12) as i64 };
-            let request = ShareRequest { added, said, renews, records_max, ..self.request(epoch) };
+            let max_records = if context.faults_over { 100 } else { context.env.between(1, 12) as i64 };
+            let request = ShareRequest { added, said, renews, max_records, ..self.request(epoch) };
             let request = ClientRequest::Share(Box::new(request));
             let asked = self.connections.ask(broker, request, TIMEOUT, context.env);
             if let Some(session) = self.sessions.get_mut(&broker).filter(|_| asked.is_some()) {
@@ -205,7 +205,7 @@ impl ShareMember {
             let Ok(portion) = portion else { continue };
             has_records(at, &portion, context)?;
             for acquired in portion.acquired {
-                let done_at = context.env.now() + context.env.millis(0, self.setup.works_ms_max);
+                let done_at = context.env.now() + context.env.millis(0, self.setup.max_works_ms);
                 session.held.extend((acquired.first..=acquired.last).map(|offset| ((at, offset), done_at)));
             }
         }

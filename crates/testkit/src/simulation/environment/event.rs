@@ -281,7 +281,7 @@ pub(crate) struct ShareRequest {
     pub said: Vec<(TopicIdPartition, Vec<AcknowledgedBatch>)>,
     /// Whether the request renews locks. Such a request gets no records.
     pub renews: bool,
-    pub records_max: i64,
+    pub max_records: i64,
     /// The group's settings.
     pub limits: Limits,
 }

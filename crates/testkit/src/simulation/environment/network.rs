@@ -35,7 +35,7 @@ pub(crate) struct Network {
     /// One in this many datagrams is delivered twice; 0 for none.
     pub repeated_one_in: u32,
     /// The longest a message takes, in microseconds.
-    pub delay_us_max: u64,
+    pub max_delay_us: u64,
 }
 
 #[derive(Debug)]
@@ -270,7 +270,7 @@ impl Environment {
 
     /// How long one message takes.
     pub fn delay(&mut self) -> Duration {
-        let max = self.network.delay_us_max;
+        let max = self.network.max_delay_us;
         // Mostly short, now and then up to the maximum.
         let us = if self.one_in(12) { self.between(max / 4, max) } else { self.between(20, (max / 8).max(21)) };
         Duration::from_micros(us)

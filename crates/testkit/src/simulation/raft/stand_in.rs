@@ -17,7 +17,7 @@ use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
 /// Votes are refused for this long after the last message from the leader, like openraft's lease.
-const ELECTION_MIN_MS: u64 = 250;
+const MIN_ELECTION_MS: u64 = 250;
 const MAX_ELECTION_MS: u64 = 400;
 /// A leader that no majority has answered for this long reports that it no longer leads.
 const QUORUM_SILENCE: Duration = Duration::from_millis(800);
@@ -102,7 +102,7 @@ impl StandInRaft {
     }
 
     fn await_leader(&mut self, now: MonotonicTime) {
-        let max_wait = self.rng.random_range(ELECTION_MIN_MS..MAX_ELECTION_MS);
+        let max_wait = self.rng.random_range(MIN_ELECTION_MS..MAX_ELECTION_MS);
         self.deadline = now + Duration::from_millis(max_wait);
     }
 
@@ -256,7 +256,7 @@ impl StandInRaft {
 
     fn vote_requested(&mut self, now: MonotonicTime, from: i32, term: u64, last_index: u64, last_term: u64) {
         let leased = matches!(self.role, RaftRole::Leader { .. })
-            || self.leader_heard.is_some_and(|at| now.since(at) < Duration::from_millis(ELECTION_MIN_MS));
+            || self.leader_heard.is_some_and(|at| now.since(at) < Duration::from_millis(MIN_ELECTION_MS));
         let up_to_date = (last_term, last_index) >= (self.state.last_term(), self.state.last_index());
         let free = term > self.state.term || self.state.voted_for.is_none_or(|voted| voted == from);
         let granted = term >= self.state.term && free && up_to_date && !leased;

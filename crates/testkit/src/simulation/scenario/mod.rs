@@ -73,7 +73,7 @@ pub struct Scenario {
     pub fault_interval: Duration,
     pub faults: Vec<Fault>,
     /// How many faults at most.
-    pub faults_max: u32,
+    pub max_faults: u32,
 }
 
 impl Scenario {
@@ -132,7 +132,7 @@ impl Scenario {
             stormy: Duration::from_millis(rng.random_range(4000..12_000)),
             fault_interval: Duration::from_millis([150, 400, 1000, 2500][rng.random_range(0..4)]),
             faults,
-            faults_max: u32::MAX,
+            max_faults: u32::MAX,
         };
         // Where all brokers have all partitions there is little to move.
         let moves = scenario.brokers > 3 && StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0006).random_range(0..2) == 0;
@@ -190,7 +190,7 @@ impl fmt::Display for Scenario {
             self.bucket_fails,
             self.stormy.as_millis(),
             self.fault_interval.as_millis(),
-            self.faults_max,
+            self.max_faults,
             faults.join(",")
         )
     }
@@ -236,7 +236,7 @@ impl FromStr for Scenario {
                 "bucket_fails" => scenario.bucket_fails = parse(key, value)?,
                 "stormy_ms" => scenario.stormy = Duration::from_millis(parse(key, value)?),
                 "fault_interval_ms" => scenario.fault_interval = Duration::from_millis(parse(key, value)?),
-                "faults_max" => scenario.faults_max = parse(key, value)?,
+                "faults_max" => scenario.max_faults = parse(key, value)?,
                 "faults" => {
                     let names = value.split(',').filter(|name| !name.is_empty());
                     scenario.faults = names.map(Fault::from_str).collect::<Result<_, _>>()?;
@@ -287,7 +287,7 @@ mod tests {
             stormy: Duration::from_millis(1234),
             fault_interval: Duration::from_millis(56),
             faults: vec![Fault::Wipe],
-            faults_max: 78,
+            max_faults: 78,
             seed: 9,
         };
         assert_eq!(own.to_string().parse(), Ok(own.clone()));

@@ -70,7 +70,7 @@ pub(crate) struct World {
 impl World {
     pub fn new(scenario: Scenario, shows: bool) -> World {
         let mut env = Environment::new(scenario.seed, Trace::new(shows));
-        env.network.delay_us_max = 2000;
+        env.network.max_delay_us = 2000;
         let mut world = World {
             env,
             nodes: BTreeMap::new(),
@@ -238,10 +238,10 @@ impl World {
             partition: env.between(0, self.scenario.partitions as u64) as i32,
             acks,
             idempotent: acks == Acks::All && !env.one_in(4),
-            in_flight_max: env.between(1, 6) as usize,
+            max_in_flight: env.between(1, 6) as usize,
             request_timeout: env.millis(400, 3000),
             delivery_timeout: if env.one_in(3) { env.millis(500, 3000) } else { Duration::from_secs(30) },
-            pause_ms_max: env.between(8, 120),
+            max_pause_ms: env.between(8, 120),
         }
     }
 

@@ -21,7 +21,7 @@ impl World {
     pub(super) fn nemesis(&mut self, event: NemesisEvent) {
         match event {
             NemesisEvent::Strike => {
-                if !self.faults_over && self.faults_struck < self.scenario.faults_max {
+                if !self.faults_over && self.faults_struck < self.scenario.max_faults {
                     let fault = self.env.choose(&self.scenario.faults).copied();
                     if let Some(fault) = fault {
                         self.faults_struck += 1;
@@ -99,7 +99,7 @@ impl World {
             Fault::BadNetwork => {
                 self.env.network.lost_one_in = self.env.between(3, 30) as u32;
                 self.env.network.repeated_one_in = self.env.between(3, 30) as u32;
-                self.env.network.delay_us_max = self.env.between(5_000, 200_000);
+                self.env.network.max_delay_us = self.env.between(5_000, 200_000);
                 let wait = self.env.millis(200, 3000);
                 self.later(wait, NemesisEvent::NetworkWell);
             }

@@ -18,7 +18,7 @@ use crate::simulation::scenario::{SESSION_TIMEOUT, Scenario};
 
 const MAX_LAG_TIME: Duration = Duration::from_millis(2500);
 /// With this value no slow follower leaves an ISR for its lag, so only demotions shrink ISRs.
-const MAX_DEFAULT_LAG_TIME: Duration = Duration::from_secs(30);
+const DEFAULT_MAX_LAG_TIME: Duration = Duration::from_secs(30);
 const MAX_SYNC_US: u64 = 4000;
 /// A request to unregister a broker is given up after 2 s, and what was sent by then is decided
 /// soon after.
@@ -102,10 +102,10 @@ impl World {
             fresh_directory,
             boot_id: format!("boot-{id}-{}", node.boot).into(),
             session_timeout: SESSION_TIMEOUT,
-            replica_lag_time_max: if self.scenario.is_only_slow() { MAX_DEFAULT_LAG_TIME } else { MAX_LAG_TIME },
+            replica_lag_time_max: if self.scenario.is_only_slow() { DEFAULT_MAX_LAG_TIME } else { MAX_LAG_TIME },
             controllers: controllers.clone(),
             durability: Durability::Flushed,
-            sync_us_max: MAX_SYNC_US,
+            max_sync_us: MAX_SYNC_US,
             living: self.scenario.living || self.scenario.tiered,
             bucket: self.bucket_settings,
             moves_until: self.scenario.directories.then(|| SimTime::default() + self.scenario.stormy),
@@ -126,7 +126,7 @@ impl World {
                 seed,
                 session_timeout: SESSION_TIMEOUT,
                 settings: cluster_settings(&self.scenario),
-                sync_us_max: MAX_SYNC_US,
+                max_sync_us: MAX_SYNC_US,
             };
             controller = Some(ControllerProcess::start(setup, Box::new(raft), &mut self.env));
         }
@@ -352,7 +352,7 @@ impl World {
     pub(super) fn network_well(&mut self) {
         self.env.network.lost_one_in = 0;
         self.env.network.repeated_one_in = 0;
-        self.env.network.delay_us_max = 2000;
+        self.env.network.max_delay_us = 2000;
     }
 }
 

@@ -58,7 +58,7 @@ impl World {
                     topic: Arc::clone(&topic[0].name),
                     limits,
                     // Some records take longer than their lock lasts.
-                    works_ms_max: self.env.between(5, lock_ms * 5 / 4),
+                    max_works_ms: self.env.between(5, lock_ms * 5 / 4),
                     stays: self.env.between(30, 400) as u32,
                 };
                 self.clients.insert(next, Client::ShareMember(Box::new(ShareMember::new(setup))));

@@ -57,7 +57,7 @@ impl World {
                 topic: Arc::clone(&topic),
                 bumps_epoch: !env.one_in(3),
                 transaction_timeout: if env.one_in(3) { env.millis(300, 1500) } else { Duration::from_secs(6) },
-                pause_ms_max: env.between(8, 120),
+                max_pause_ms: env.between(8, 120),
                 source: None,
             };
             self.clients.insert(next, Client::Transactional(Box::new(Transactional::new(setup))));
@@ -94,7 +94,7 @@ impl World {
                 topic: COPIES.into(),
                 bumps_epoch,
                 transaction_timeout: self.env.millis(1000, 6000),
-                pause_ms_max: self.env.between(8, 60),
+                max_pause_ms: self.env.between(8, 60),
                 source: Some((Arc::clone(source), GROUP.into())),
             };
             self.clients.insert(next, Client::Transactional(Box::new(Transactional::new(setup))));

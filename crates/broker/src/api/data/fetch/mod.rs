@@ -33,7 +33,7 @@ pub async fn handle(
         }));
     }
     let rack = std::mem::take(&mut request.rack_id);
-    let space = ctx.quotas.fetch_space();
+    let space = ctx.quotas.remaining_fetch_quota();
     let params = FetchParameters::new(ctx, &request, &rack, version, space.unwrap_or(0));
     let mut fetch = match ctx.state.fetch_sessions.begin(&ctx.caller.principal, &mut request, version) {
         Ok(fetch) => fetch,
@@ -82,7 +82,7 @@ async fn convert(
     params: FetchParameters<'_>,
     format: LegacyFormat,
 ) {
-    let mut space = params.bytes_max;
+    let mut space = params.max_bytes;
     for (number, PartitionRead { at, result, .. }) in responses {
         let (Some(at), Some(wanted), Ok(fetched)) = (*at, partitions.get(*number), &mut *result) else { continue };
         let params = down_conversion::Conversion {

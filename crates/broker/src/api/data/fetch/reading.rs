@@ -34,7 +34,7 @@ pub(super) struct FetchParameters<'a> {
     /// The client's rack, if it has one.
     rack: &'a str,
     pub isolation: Isolation,
-    pub bytes_max: usize,
+    pub max_bytes: usize,
     bytes_min: usize,
     /// When `fetch.max.wait.ms` expires, and the response is sent even without records.
     deadline: Instant,
@@ -51,13 +51,13 @@ impl<'a> FetchParameters<'a> {
         version: i16,
         space: usize,
     ) -> FetchParameters<'a> {
-        let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(space);
+        let max_bytes = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(space);
         FetchParameters {
             version,
             rack,
             isolation: if request.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
-            bytes_max,
-            bytes_min: (request.min_bytes.max(0) as usize).min(bytes_max),
+            max_bytes,
+            bytes_min: (request.min_bytes.max(0) as usize).min(max_bytes),
             deadline: Instant::now() + Duration::from_millis(request.max_wait_ms.max(0) as u64),
             is_incremental: request.session_epoch > 0,
         }
@@ -176,7 +176,7 @@ impl Reader<'_> {
             match &response.result {
                 Ok(fetched) => {
                     let bytes = fetched.bytes();
-                    let is_last = params.bytes_max.saturating_sub(pass.bytes) <= limit_of(partition);
+                    let is_last = params.max_bytes.saturating_sub(pass.bytes) <= limit_of(partition);
                     pass.bytes += bytes;
                     pass.has_remote_records |= fetched.is_remote && bytes > 0;
                     pass.is_pending |= fetched.is_pending;
@@ -236,7 +236,7 @@ impl Reader<'_> {
         down_conversion::check(ctx, at, params.version)?;
         let kept = earlier.map_or(0, Fetched::bytes);
         let may_read = response.nearest.is_none() && !response.is_full;
-        let space = params.bytes_max.saturating_sub(self.pass.bytes + kept);
+        let space = params.max_bytes.saturating_sub(self.pass.bytes + kept);
         let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // A batch larger than every limit still has to be sent, or the consumer would be stuck
         // (KIP-74). In earlier versions this applies to each partition, because those consumers

@@ -94,7 +94,7 @@ thread_local! {
 /// Runs all tables on this thread, to show that handlers check every permission in their registry entries. Then resends
 /// the tables' requests as a caller without permissions.
 #[test]
-fn every_right_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
+fn every_permission_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     cluster::cluster();
     cluster::links();
     cluster::settings();

@@ -238,7 +238,7 @@ impl BrokerProcess {
             let found: Vec<BatchRange> = batches.iter().map(|batch| found(batch, &fetched)).collect();
             let wish = AcquireRequest {
                 member: &request.member,
-                records_max: request.records_max,
+                max_records: request.max_records,
                 is_strict: true,
                 batch_size: 3,
             };

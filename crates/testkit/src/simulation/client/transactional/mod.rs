@@ -39,7 +39,7 @@ pub(crate) struct TransactionalSetup {
     pub bumps_epoch: bool,
     pub transaction_timeout: Duration,
     /// The longest pause between two steps, in milliseconds.
-    pub pause_ms_max: u64,
+    pub max_pause_ms: u64,
     /// The topic that it copies, and the group that stores its offsets.
     pub source: Option<(Arc<str>, Str)>,
 }
@@ -150,7 +150,7 @@ impl Transactional {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.env.millis(2, self.setup.pause_ms_max);
+                let pause = context.env.millis(2, self.setup.max_pause_ms);
                 context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
                 let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
                 if unknown || context.env.one_in(20) {
