@@ -1,4 +1,4 @@
-//! Tests of the whole system, in one program. `README.md` says what each folder holds.
+//! Tests of the whole system, in one program. `README.md` says what each directory holds.
 
 mod chaos;
 mod cluster;

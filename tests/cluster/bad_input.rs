@@ -1,4 +1,4 @@
-//! Malformed and hostile requests to a broker. It must refuse them as Kafka does, serve other
+//! Malformed and hostile requests to a broker. It must reject them as Kafka does, serve other
 //! clients meanwhile, and use little memory.
 
 use std::io::Write;
@@ -113,7 +113,7 @@ fn unknown_apis_and_versions_get_kafkas_responses() {
         stream.write_all(&frame(key, version, 1, &[0; 8])).expect("a small frame goes out");
         assert!(hangs_up(&mut stream), "key {key} version {version} ends its connection");
     }
-    // Only ApiVersions answers an unknown version, with error 35 in the format of version 0, so
+    // Only ApiVersions responds to an unknown version, with error 35 in the format of version 0, so
     // that clients can retry with a lower version.
     let mut stream = connect(node.address);
     // The header of flexible versions ends with the number of tagged fields.

@@ -11,7 +11,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(240);
 fn play(arguments: &[&str]) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let mut demo = RunningCommand::start(&[&["demo"], arguments].concat(), |command| {
-        // Data that the demo leaves behind is removed with the folder.
+        // Data that the demo leaves behind is removed with the directory.
         command.env("TMPDIR", directory.path());
     })
     .with_node_logs_in(directory.path());

@@ -21,7 +21,7 @@ fn put_back(directory: &Path) {
     std::fs::rename(directory.with_extension("away"), directory).expect("a directory can be renamed");
 }
 
-/// The folders of a topic's replicas in a log directory.
+/// The directories of a topic's replicas in a log directory.
 fn replicas(directory: &Path, topic: &str) -> Vec<String> {
     let entries = std::fs::read_dir(directory).expect("the directory is there");
     let names = entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned());
@@ -75,7 +75,7 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
             assert!(!missing.contains(&replica), "{replica} was created again in {}", directory.display());
         }
     }
-    // A node that does not answer in time is left out.
+    // A node that does not respond in time is left out.
     let shown_by = |tool: &[&str], words: [&str; 2]| {
         wait_until(&format!("{tool:?} to show {words:?}"), WAIT_TIMEOUT, || {
             let printed = output(&cluster, tool);
@@ -132,7 +132,7 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
         tools.describe("orders").expect("the cluster answers").iter().map(|p| p.leader).collect();
     cluster.kill_all_at_once();
     // The leader of partition 0 loses its replica. On the leader of partition 1, partition.metadata
-    // is damaged.
+    // is corrupt.
     let replica = |partition: usize| {
         let index = leaders[partition].expect("each is led") as usize - 1;
         (index, cluster.nodes[index].data().join(format!("orders-{partition}")))

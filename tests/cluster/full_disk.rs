@@ -1,4 +1,4 @@
-//! Fills the only disk of a node, which also has the metadata log. The node must refuse records,
+//! Fills the only disk of a node, which also has the metadata log. The node must reject records,
 //! keep serving everything else, and accept records again when there is space.
 
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Data directories of other nodes or clusters, and duplicate node ids. Each is refused with one
+//! Data directories of other nodes or clusters, and duplicate node ids. Each is rejected with one
 //! clear line and does not affect other nodes.
 
 use std::fs;

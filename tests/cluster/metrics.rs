@@ -57,7 +57,7 @@ fn prometheus_accepts_the_metrics_the_alerts_and_its_settings() {
     check_with("docker-compose", &["--file", &compose, "--profile", "metrics", "config", "--quiet"], "");
 }
 
-/// The answer of each node to `/metrics`.
+/// The response of each node to `/metrics`.
 fn pages_of_a_used_cluster() -> Vec<String> {
     let bucket = tempfile::tempdir().expect("a temporary folder can be made");
     let url = format!("file://{}", bucket.path().display());

@@ -1,4 +1,4 @@
-//! The mistakes that beginners make most often: each is answered with its cause and its remedy, or
+//! The mistakes that beginners make most often: each is reported with its cause and its remedy, or
 //! just works.
 
 use std::net::{SocketAddr, TcpListener};
@@ -100,7 +100,7 @@ impl Placeholders {
         self.0.iter().fold(text.to_owned(), |text, (name, place)| text.replace(&format!("{{{name}}}"), place))
     }
 
-    /// What is wrong with an answer, if something is.
+    /// What is wrong with a response, if something is.
     fn judge(&self, mistake: &str, said: &str, words: &[&str]) -> Option<String> {
         let missing: Vec<String> =
             words.iter().map(|word| self.fill(word)).filter(|word| !said.contains(word)).collect();

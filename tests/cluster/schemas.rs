@@ -17,8 +17,8 @@ fn run(directory: &Path, words: &str, code: i32, expected: &str) {
     assert!(output.status.code() == Some(code) && printed.contains(expected), "{words}: {printed}");
 }
 
-/// A server that gives these answers in turn and then ends. Returns its URL, and the method and
-/// path of each request. Every answer names a path on the same server to go on to.
+/// A server that gives these responses in turn and then ends. Returns its URL, and the method and
+/// path of each request. Every response names a path on the same server to go on to.
 pub fn serve(responses: &[(u16, &'static str)]) -> (String, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let url = format!("http://{}/api/", listener.local_addr().expect("it is bound"));

@@ -44,7 +44,7 @@ async fn committed_offset(client: &Client) -> Option<i64> {
     offsets.values().next().map(|committed| committed.offset)
 }
 
-/// Reads until the last transaction is visible: its markers are written after the answer.
+/// Reads until the last transaction is visible: its markers are written after the response.
 async fn read(bootstrap: &str, last: &str) -> Vec<String> {
     loop {
         let log =

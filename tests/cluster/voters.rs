@@ -124,7 +124,7 @@ fn controllers_serve_only_cluster_requests() {
     let controllers: Vec<String> = cluster.nodes.iter().map(controller).collect();
     let runtime = Runtime::new().expect("a runtime can be made");
     runtime.block_on(async {
-        // Each of them answers, active or not.
+        // Each of them responds, active or not.
         for address in &controllers {
             let client = Client::connect(address, options(true)).await.expect("controllers take clients");
             let described = describe_both(&client).await;

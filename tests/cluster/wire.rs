@@ -56,7 +56,7 @@ pub fn hangs_up(stream: &mut TcpStream) -> bool {
     }
 }
 
-/// Whether a well-behaved client is served: an ApiVersions request gets its answer.
+/// Whether a well-behaved client is served: an ApiVersions request gets its response.
 pub fn serves_good_clients(address: SocketAddr) -> bool {
     const API_VERSIONS: i16 = 18;
     let Ok(mut stream) = TcpStream::connect(address) else { return false };

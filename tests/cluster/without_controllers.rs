@@ -1,4 +1,4 @@
-//! Brokers keep serving clients while no controller answers, as Kafka's do.
+//! Brokers keep serving clients while no controller responds, as Kafka's do.
 
 use std::io::Write;
 use std::time::{Duration, Instant};

@@ -62,7 +62,7 @@ impl Browser {
     /// Sends a command and returns its result.
     ///
     /// # Panics
-    /// The browser refuses the command, or does not answer for a minute.
+    /// The browser rejects the command, or does not respond for a minute.
     pub fn call(&mut self, method: &str, params: Value) -> Value {
         self.sent += 1;
         let mut request = json!({ "id": self.sent, "method": method, "params": params });

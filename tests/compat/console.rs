@@ -123,7 +123,7 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     assert!(seen < SOON, "{seen:?}");
     cluster.node(3).start();
     browser.wait_for("All is well");
-    // A node that answers late is no fault of the page.
+    // A node that responds late is no fault of the page.
     browser.complaints.retain(|complaint| !complaint.contains("502"));
     assert_eq!(browser.complaints, Vec::<String>::new());
 

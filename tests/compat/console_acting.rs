@@ -234,7 +234,7 @@ fn a_browser_changes_topics_groups_users_acls_and_quotas() {
     browser.wait_for("Read-only");
     browser.wait_for("SCRAM-SHA-512");
     assert_eq!(browser.evaluate("document.querySelectorAll('main button').length"), json!(0));
-    // The browser also reports each refused request.
+    // The browser also reports each rejected request.
     browser.complaints.retain(|complaint| !complaint.contains("Failed to load resource"));
     assert_eq!(browser.complaints, Vec::<String>::new());
 }

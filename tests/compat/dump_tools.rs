@@ -19,7 +19,7 @@ pub fn agree(files: &[PathBuf], flags: &[&str]) -> Vec<String> {
         let mut expected: Vec<&str> = their_complaints.lines().collect();
         lines.sort_unstable();
         expected.sort_unstable();
-        // The tools report damaged snapshots in different words.
+        // The tools report corrupt snapshots in different words.
         expected.retain(|line| !line.contains("napshot"));
         lines.retain(|line| !line.contains("napshot"));
         assert_eq!(lines, expected, "{flags:?}");

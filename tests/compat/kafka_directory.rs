@@ -286,7 +286,7 @@ fn only_a_torn_tail_is_cut(killed: &KafkaDirectory) {
     }
 }
 
-/// A link to the controller that refuses all changes.
+/// A link to the controller that rejects all changes.
 struct NoController;
 
 impl ControllerLink for NoController {

@@ -118,7 +118,7 @@ pub fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Copies a partition and damages the copy, as a failing disk could.
+/// Copies a partition and corrupts the copy, as a failing disk could.
 fn corruption(whole: &Path, corrupt: &Path) {
     copy(whole, corrupt);
     let change = |name: &str, change: fn(&mut Vec<u8>)| {
@@ -149,7 +149,7 @@ fn corruption(whole: &Path, corrupt: &Path) {
     std::fs::write(fatal.join("00000000000000000000.log"), bytes).expect("a file can be written");
 }
 
-/// The files with these extensions in a folder, ordered by name.
+/// The files with these extensions in a directory, ordered by name.
 pub fn files(directory: &Path, kinds: &[&str]) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).expect("a folder can be read");
     let mut files: Vec<PathBuf> =

@@ -60,7 +60,7 @@ impl LoadedCluster {
         });
     }
 
-    /// Waits until a node answers requests that do not need its disk, on each of the threads that
+    /// Waits until a node responds to requests that do not need its disk, on each of the threads that
     /// serve clients: they get new connections in turn.
     pub fn wait_until_served(&mut self, node: i32) {
         let address = self.cluster.node(node).client_address;

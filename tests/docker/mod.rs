@@ -71,7 +71,7 @@ fn run_clusters(checkout: &Checkout) {
     the_closed_cluster_serves_only_its_administrator(checkout);
 }
 
-/// Builds the image and starts the nodes. All must become healthy, and the console must answer.
+/// Builds the image and starts the nodes. All must become healthy, and the console must respond.
 fn up(checkout: &Checkout, compose: &str) {
     let to_build = checkout.prepare_image();
     let printed = checkout.run(&format!("{compose} up --detach 2>&1"));

@@ -20,12 +20,12 @@ use judge::Judge;
 /// A program that reads what the judge writes, and writes what the judge reads.
 struct JobCase {
     name: &'static str,
-    /// The folder of its sources.
+    /// The directory of its sources.
     directory: &'static str,
-    /// The class with its `main`. The arguments are the bootstrap servers and a folder for its
+    /// The class with its `main`. The arguments are the bootstrap servers and a directory for its
     /// files.
     class: &'static str,
-    /// Where the judge writes and reads: a topic, or a path below the job's folder.
+    /// Where the judge writes and reads: a topic, or a path below the job's directory.
     input: (&'static str, &'static str),
     output: (&'static str, &'static str),
     memory: &'static str,

@@ -90,7 +90,7 @@ fn auth(user: &str, secret: &str) -> Access {
     Access { servers: format!("{SERVICE}:9092"), identity }
 }
 
-/// Waits for an answer or a refusal. A first attempt may go to a name's previous address.
+/// Waits for a response or a rejection. A first attempt may go to a name's previous address.
 fn sees_orders(access: &Access) -> Result<bool, String> {
     wait_until_some("a pod to answer", WAIT_TIMEOUT, || {
         let described = Tools::at(access).ask(async |client| client.describe_topics(None).await);

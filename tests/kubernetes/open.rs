@@ -58,7 +58,7 @@ fn an_update_waits_for_replication(tools: &Tools) {
     check_pods();
     run(&format!("helm upgrade kafka \"$CHART\" --reuse-values --set {values}"));
     let ready = "curl --silent --max-time 2 kafka-2.kafka-nodes.default.svc.cluster.local:8080/ready || true; sleep 1";
-    // More answers than `dnsCacheSeconds` and a probe take.
+    // These requests take longer than `dnsCacheSeconds` plus a probe.
     for _ in 0..10 {
         wait_until("the new pod to be catching up", WAIT_TIMEOUT, || run(ready).contains("still catching up"));
     }

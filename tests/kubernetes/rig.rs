@@ -82,7 +82,7 @@ pub fn helm_test() {
     assert_has(&run("helm test kafka --logs"), "This record was written and read.");
 }
 
-/// Scaling down is refused at first, and works after the command that the refusal names.
+/// Scaling down is rejected at first, and works after the command that the rejection names.
 pub fn scale_down(replicas: usize) {
     let (values, before) = (format!("replicas={replicas}"), of_pods(".metadata.uid"));
     let rejection = upgrade(&values).expect_err("the last broker holds replicas");

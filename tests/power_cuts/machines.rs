@@ -47,7 +47,7 @@ impl Machines {
     /// Cuts the power of several nodes at once. They are given by their indexes.
     ///
     /// The processes are stopped before, although the kernel may still be flushing, because a
-    /// machine without power answers nobody. (Otherwise ext4 could report a successful flush while
+    /// machine without power does not respond. (Otherwise ext4 could report a successful flush while
     /// it is being shut down, although the file's new length is not in the journal.)
     pub fn cut(&mut self, nodes: &[usize]) {
         let process_id = |at: &usize| self.cluster.nodes[*at].process_id().expect("the node runs");
@@ -75,7 +75,7 @@ impl Machines {
         self.disks[at].path().join("data")
     }
 
-    /// Copies the nodes' data and output to the folder `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is
+    /// Copies the nodes' data and output to the directory `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is
     /// set.
     pub fn keep_evidence(&self, name: &str) {
         let Some(directory) = std::env::var_os("RAFTSMAN_POWER_CUT_EVIDENCE") else { return };

@@ -2,7 +2,7 @@
 //! and every node must start again by itself.
 //!
 //! For a campaign, `RAFTSMAN_POWER_CUT_TRIALS` sets the number of trials of each test.
-//! After a failed trial, the nodes' data and output are copied to the folder
+//! After a failed trial, the nodes' data and output are copied to the directory
 //! `RAFTSMAN_POWER_CUT_EVIDENCE`, if that is set:
 //!
 //! ```text

@@ -105,7 +105,7 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
     options.value_bytes = random.random_range(10..8000);
     let loses_nothing = machines.durability == "flushed" || nodes.len() == 1;
     if !loses_nothing {
-        // After a loss the broker refuses the producer's sequence numbers, and the producer retries
+        // After a loss the broker rejects the producer's sequence numbers, and the producer retries
         // until its timeout.
         options.max_in_flight = 5;
         options.producer.delivery_timeout = Duration::from_secs(5);

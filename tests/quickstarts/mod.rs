@@ -13,7 +13,7 @@ use document::Document;
 
 const INSTALL: &str = "cargo install --locked --path crates/cli";
 
-/// Types the commands of a document in an empty folder, with a network of its own: all documents
+/// Types the commands of a document in an empty directory, with a network of its own: all documents
 /// use the usual ports.
 fn follow(path: &str) {
     require(&[Need::Python, Need::Namespaces]);

@@ -9,7 +9,7 @@ use serde_json::json;
 
 const NO_HEADER: &str = "Accept: */*";
 
-/// The status and the whole answer. A request with a body is a POST.
+/// The status and the whole response. A request with a body is a POST.
 fn ask(address: SocketAddr, path: &str, header: &str, body: &str) -> (u16, String) {
     let method = if body.is_empty() { "GET" } else { "POST" };
     let headers = &format!("X-Raftsman-Console: 1\n{header}");

@@ -40,7 +40,7 @@ impl Clients {
         Clients { child, lines }
     }
 
-    /// Sends a command and returns its answer. All nodes must run meanwhile.
+    /// Sends a command and returns its response. All nodes must run meanwhile.
     #[track_caller]
     pub fn ask(&mut self, command: &str, nodes: &mut Nodes) -> Vec<String> {
         let (began, mut response) = (Instant::now(), Vec::new());

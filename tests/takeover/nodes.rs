@@ -31,7 +31,7 @@ pub struct Nodes {
 /// The length and the time of the last change of each file.
 pub type Files = BTreeMap<PathBuf, (u64, SystemTime)>;
 
-/// The folder for the logs of the current test.
+/// The directory for the logs of the current test.
 pub fn directory() -> PathBuf {
     target()
         .join("takeover")
@@ -74,7 +74,7 @@ impl Nodes {
         }
     }
 
-    /// Starts Kafka on a node that must refuse it, and returns what it printed.
+    /// Starts Kafka on a node that it must reject, and returns what it printed.
     pub fn start_kafka_expecting_failure(&mut self, id: i32) -> String {
         let node = self.cluster.node(id);
         node.run_program(Some(self.kafka.clone()));

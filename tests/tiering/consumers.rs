@@ -59,7 +59,7 @@ fn fetches_keep_their_limits(rig: &Rig) {
     for at in &partitions {
         rig.wait_until_remote(at, 500);
     }
-    // One answer has all partitions (KAFKA-14915), within both limits (KAFKA-19462).
+    // One response has all partitions (KAFKA-14915), within both limits (KAFKA-19462).
     let request = fetch_of(&partitions.each_ref().map(|at| (at, 100)));
     let sizes = |request| Vec::from_iter(rig.fetch(&partitions[0], &request).iter().map(bytes_in));
     let each = sizes(waiting_for(40_001, request.clone()));

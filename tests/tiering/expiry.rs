@@ -56,7 +56,7 @@ fn piece_with(rig: &Rig, offset: i64) -> i64 {
     starts.filter(|start| *start <= offset).max().expect("the offset is copied")
 }
 
-/// Returns the folder of the deleted topic.
+/// Returns the directory of the deleted topic.
 fn delete_and_create_again(rig: &Rig) -> String {
     let at = at("again");
     rig.create(&at.topic, 1, &[SMALL_SEGMENTS]);

@@ -124,7 +124,7 @@ fn replace_and_elect(rig: &mut Rig, id: i32) {
     });
 }
 
-/// A leader that has never had the records of old epochs knows where they end. A wrong answer makes
+/// A leader that has never had the records of old epochs knows where they end. A wrong response makes
 /// consumers reset their positions (Redpanda 14402).
 fn check_epochs(rig: &Rig, batches: &[BatchHeader]) {
     let mut changes =

@@ -1,4 +1,4 @@
-//! Tiered storage on real processes. Each scenario runs with a folder as its bucket, and with
+//! Tiered storage on real processes. Each scenario runs with a directory as its bucket, and with
 //! MinIO. Comments name the tickets of other brokers whose faults an assertion would show.
 
 pub mod azurite;

@@ -1,4 +1,4 @@
-//! A bucket that fails or does not answer.
+//! A bucket that fails or does not respond.
 
 use raftsman_client::{OffsetAt, StartAt};
 use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
@@ -71,7 +71,7 @@ fn switch(store: &mut Store, outage: Outage, is_up: bool) {
 }
 
 fn failures_are_reported(rig: &Rig, topic: &str) {
-    // A search by time must not answer that there is no such record (Redpanda 28642).
+    // A search by time must not respond that there is no such record (Redpanda 28642).
     let search = rig.console(&format!("/api/records?topic={topic}&start=time&time={}", time_of(3)));
     assert_eq!((&search["records"], &search["failures"][0][0]), (&json!([]), &json!(0)), "{search}");
     for work in ["copy", "fetch"] {

@@ -115,7 +115,7 @@ impl Rig {
         self.runtime.block_on(self.client.alter_configs(&resource, &changes)).expect("the setting is valid");
     }
 
-    /// The answer of ListOffsets.
+    /// The response to ListOffsets.
     #[track_caller]
     pub fn offset(&self, at: &TopicPartition, wanted: OffsetAt) -> Option<i64> {
         let listed = self.runtime.block_on(self.client.list_offsets([at.clone()], wanted)).remove(at);
@@ -162,7 +162,7 @@ impl Rig {
         address.and_then(|address| address.parse().ok()).expect("the node has this listener")
     }
 
-    /// The folder in the bucket of the topic that has this name now.
+    /// The object prefix of the topic that has this name now.
     pub fn directory(&self, topic: &str) -> String {
         let described = self.cluster.tools().run("kafka-topics", &["--describe", "--topic", topic]);
         let described = described.expect("the topic is there");
@@ -176,7 +176,7 @@ impl Rig {
         keys
     }
 
-    /// The batches in all objects of a folder. `None` if one was deleted meanwhile.
+    /// The batches in all objects under an object prefix. `None` if one was deleted meanwhile.
     fn batches(&self, directory: &str) -> Option<Vec<BatchHeader>> {
         let mut headers = Vec::new();
         for key in self.objects(directory).iter().filter(|key| key.ends_with(".log")) {

@@ -14,15 +14,15 @@ const SYSTEM_TESTS: &str = "raftsman-tests";
 /// A compiled test program.
 #[derive(Debug, Clone)]
 pub struct TestProgram {
-    /// The last part of its package's folder, such as `broker`.
+    /// The last part of its package's directory, such as `broker`.
     pub package: String,
-    /// Whether it holds unit tests rather than those of the folder `tests`.
+    /// Whether it holds unit tests rather than those of the directory `tests`.
     pub is_unit: bool,
     pub path: PathBuf,
     pub directory: PathBuf,
 }
 
-/// A cargo command in the folder of the workspace.
+/// A cargo command in the directory of the workspace.
 pub fn cargo(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root()).args(arguments);
@@ -34,7 +34,7 @@ pub fn cargo(arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs a command in the folder of the workspace.
+/// Runs a command in the directory of the workspace.
 pub fn execute(command: &mut Command) -> Result<(), String> {
     let status = command.current_dir(root()).status().map_err(|error| format!("{command:?}: {error}"))?;
     if status.success() { Ok(()) } else { Err(format!("{command:?} ended with {status}")) }
@@ -66,7 +66,7 @@ pub fn binary(programs: &[TestProgram]) -> PathBuf {
         println!("RAFTSMAN_BINARY is set, so {} is tested", given.display());
         return root().join(given);
     }
-    // Test programs are in `deps`, a folder next to the program.
+    // Test programs are in `deps`, a directory next to the program.
     let profile = programs.first().and_then(|program| program.path.ancestors().nth(2));
     profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman")
 }

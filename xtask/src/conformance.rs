@@ -107,7 +107,7 @@ fn listed_classes(file: &str) -> Result<Vec<String>, String> {
     Ok(lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect())
 }
 
-/// Waits until no other run writes its results to the folder. Dropping the file releases the lock.
+/// Waits until no other run writes its results to the directory. Dropping the file releases the lock.
 fn lock(directory: &Path) -> Result<File, String> {
     let path = directory.join("lock");
     let locked = fs::create_dir_all(directory).and_then(|()| File::create(&path)).and_then(|file| {

@@ -37,7 +37,7 @@ fn install() -> Result<(), String> {
         .try_for_each(|name| execute(Command::new("bash").args(["tests/compat/install.sh", name])))
 }
 
-/// Runs ruff on a folder and the other tools on these files in it. Returns the tools that found
+/// Runs ruff on a directory and the other tools on these files in it. Returns the tools that found
 /// something, with their output.
 fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, String> {
     let (python, modules) = (target().join("compat/venv/bin"), target().join("compat/linters/node_modules"));

@@ -60,7 +60,7 @@ struct Generator {
     check: bool,
 }
 
-// The arguments of another program, which also answers `--help`.
+// The arguments of another program, which also handles `--help`.
 #[derive(Args)]
 #[command(disable_help_flag = true)]
 struct Forwarded {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-/// The folder of the workspace. Cargo passes it at run time. The path from compile time may be that
+/// The directory of the workspace. Cargo passes it at run time. The path from compile time may be that
 /// of another checkout, if both share a target directory.
 pub fn root() -> PathBuf {
     let xtask =

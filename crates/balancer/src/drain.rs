@@ -10,7 +10,7 @@ use crate::{BrokerAvailability, Reason};
 pub(crate) fn drain(placement: &mut Placement<'_>) {
     for from in leaving(placement) {
         let mut held = placement.brokers()[from].held.clone();
-        // The largest replicas move first, while the other brokers still have room for them.
+        // The largest replicas move first, while the other brokers still have space for them.
         held.sort_unstable_by_key(|at| (Reverse(placement.partition(*at).bytes), *at));
         for at in held {
             if placement.is_full() {

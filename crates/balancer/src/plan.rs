@@ -3,7 +3,7 @@ use raftsman_types::BrokerId;
 use crate::placement::Placement;
 use crate::{Cluster, Move, drain, leaders, racks, spread};
 
-/// The most rounds of planning. The steps are repeated because a later one can make room for an
+/// The most rounds of planning. The steps are repeated because a later one can free space for an
 /// earlier one.
 const MAX_ROUNDS: usize = 16;
 

@@ -60,13 +60,13 @@ fn cluster_with_topic(program: Option<&Path>, partitions: usize) -> Result<Proce
 fn measure(cluster: &ProcessCluster, processes: Vec<Command>, consumers: usize, settles: Duration) -> Result {
     figure("three nodes together, no consumers: CPU of a core, memory", usage(cluster, SETTLES), "");
     let mut clients: Vec<Dialogue> = processes.into_iter().map(Dialogue::start).collect::<Result<_>>()?;
-    // Each process answers how many consumers are fetching, and how many fetches they have made.
+    // Each process reports how many consumers are fetching, and how many fetches they have made.
     let mut count = || {
         clients.iter_mut().try_fold((0, 0), |(fetching, fetches), process| {
             process.ask::<2>().map(|more| (fetching + more[0] as usize, fetches + more[1] as usize))
         })
     };
-    // The first answer comes when all consumers have been started.
+    // The first response comes when all consumers have been started.
     count()?;
     let started = Instant::now();
     while count()?.0 < consumers && started.elapsed() < ASSIGNED_WITHIN {

@@ -154,7 +154,7 @@ pub fn resident_kib(process_id: u32) -> Option<f64> {
     status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?.split_whitespace().next()?.parse().ok()
 }
 
-/// Syncs a folder's file system, and returns the bytes that all processes and the kernel have ever
+/// Syncs a directory's file system, and returns the bytes that all processes and the kernel have ever
 /// written to its block device. `None` if it has no such device, as tmpfs.
 pub fn sync_and_count_disk_bytes(directory: &Path) -> Result<Option<u64>> {
     const SECTOR_BYTES: u64 = 512;

@@ -33,7 +33,7 @@ pub fn run() -> Result {
 }
 
 fn measure(cluster: &ProcessCluster, address: SocketAddr, what: &str) -> Result {
-    // The first answer may look up the times of records.
+    // The first request may look up the times of records.
     let mut bytes = http::get(address, "/metrics").len();
     std::thread::sleep(Duration::from_secs(2));
     let (mut waits, meter) = (Vec::new(), Meter::of_nodes(cluster));

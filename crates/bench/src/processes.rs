@@ -53,7 +53,7 @@ pub fn numbers<const N: usize>(printed: &str) -> Result<[f64; N]> {
     numbers.try_into().map_err(|_| format!("expected {N} numbers, but the client printed {printed:?}").into())
 }
 
-/// A client that answers each line of its input with a line. It ends when this is dropped.
+/// A client that responds to each line of its input with a line. It ends when this is dropped.
 pub struct Dialogue(Running);
 
 impl Dialogue {
@@ -62,7 +62,7 @@ impl Dialogue {
         child.map(Running).map(Dialogue).map_err(|error| format!("{command:?}: {error}").into())
     }
 
-    /// Sends an empty line, and returns the [`numbers`] of the answer.
+    /// Sends an empty line, and returns the [`numbers`] of the response.
     pub fn ask<const N: usize>(&mut self) -> Result<[f64; N]> {
         let Running(child) = &mut self.0;
         let (input, output) = child.stdin.as_mut().zip(child.stdout.as_mut()).ok_or("the client has no pipes")?;

@@ -172,7 +172,7 @@ fn serves(address: SocketAddr, id: u32) -> bool {
     http::Request::get(&format!("/schemas/ids/{id}")).try_send(address).is_ok_and(|response| response.status == 200)
 }
 
-/// The answers per second in each run.
+/// The responses per second in each run.
 fn lookups(address: SocketAddr, id: u32, options: &Options) -> Result<Vec<f64>> {
     let mut wrk = Command::new("wrk");
     wrk.args(["--threads", "1", "--connections", "16", "--timeout", "60", "--duration", &options.seconds.to_string()]);

@@ -5,7 +5,7 @@ use rustix::fs::{Advice, fadvise};
 
 use crate::report::Result;
 
-/// Runs `measure` in an empty folder `name` below `parent`, and removes that folder afterwards.
+/// Runs `measure` in an empty directory `name` below `parent`, and removes that directory afterwards.
 pub fn in_scratch_directory<T>(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
     let directory = parent.join(name);
     if directory.exists() {

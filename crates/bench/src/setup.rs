@@ -8,7 +8,7 @@ use raftsman_testkit::{Access, Certificates, Identity, ProcessCluster, Tools, tr
 
 use crate::report::Result;
 
-/// Kafka refuses a request for 10,000 new partitions.
+/// Kafka rejects a request for 10,000 new partitions.
 const PARTITIONS_AT_ONCE: usize = 5_000;
 /// How long brokers may need to create thousands of logs, or to copy gigabytes.
 const READY_WITHIN: Duration = Duration::from_secs(600);

@@ -17,7 +17,7 @@ pub struct GroupLag {
     pub partition: i32,
     /// The offset that the group has committed: the next one that it reads.
     pub committed: Offset,
-    /// `None` if the partition's leader did not respond.
+    /// The consumer lag, or `None` if the partition's leader did not respond.
     pub unread: Option<ConsumerLag>,
 }
 

@@ -58,7 +58,7 @@ impl RequestMetrics {
 impl ApiMetrics {
     fn count_error(&self, error: ErrorCode) {
         let errors = self.errors.get_or_init(|| ErrorCode::ALL.iter().map(|_| Counter::default()).collect());
-        // The codes are consecutive.
+        // Error codes are consecutive, so a code's distance from the first code is its index.
         let index = usize::try_from(error.code() - ErrorCode::ALL[0].code()).unwrap_or(0);
         if let Some(counter) = errors.get(index) {
             counter.add(1);

@@ -3,8 +3,8 @@
 use raftsman_net::Reservation;
 use raftsman_replica::{FetchError, FetchRead, Fetched};
 
-/// Reads with `fetch`, and accounts for the records. `memory` must have reserved `read.max_bytes`. A first
-/// batch that is larger is read only once its size is reserved too.
+/// Reads records with `fetch` and charges them to `memory`, which must have reserved `read.max_bytes`. If the first
+/// batch is larger than that, its size is reserved before it is read.
 ///
 /// Also returns whether the budget has space for the records. If not, the caller must drop them.
 pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>>>(
@@ -17,7 +17,7 @@ pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>
     let has_more =
         fetched.diverging.is_none() && !fetched.is_pending && fetched.next_offset < fetched.end_for(read.isolation);
     if read.at_least_one && fetched.chunks.is_empty() && has_more {
-        // A batch from object storage has no known size, but is in the cache already.
+        // The size of a batch from object storage is unknown. Nothing is reserved for it, as it is already cached.
         if !memory.reserve_batch(fetched.oversized_bytes.unwrap_or(0)) {
             return Ok((fetched, false));
         }

@@ -20,24 +20,24 @@ use crate::{BucketConfig, InvalidBucket, Lookup};
 /// Ends a request to a cloud that makes progress forever. `transport` ends those that stall.
 const CLOUD_DEADLINE: Duration = Duration::from_secs(4 * 3600);
 
-/// The time for a request to a folder, without its bytes.
+/// The time for a request to a directory, without its bytes.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// A transfer to or from a folder that is slower than this is given up.
+/// A transfer to or from a directory that is slower than this is given up.
 const SLOWEST_BYTES_PER_SECOND: u64 = 32 << 10;
 
 /// The size that is assumed for an object that is read whole.
 const LARGE_OBJECT_BYTES: u64 = 32 << 20;
 
-/// The time for a whole listing or deletion in a folder.
+/// The time for a whole listing or deletion in a directory.
 const MANY_OBJECTS_DEADLINE: Duration = Duration::from_secs(120);
 
 const THREADS: usize = 2;
 
-/// The most threads that wait for a folder's disk or for a name server.
+/// The most threads that wait for a directory's disk or for a name server.
 const BLOCKING_THREADS: usize = 32;
 
-/// A bucket in an object store or in a folder.
+/// A bucket in an object store or in a directory.
 ///
 /// Requests run on threads of its own, so hashing and TLS never delay the caller's. Their futures
 /// can be awaited on any runtime, and dropping one ends its request.
@@ -85,7 +85,7 @@ impl ObjectBucket {
         })
     }
 
-    /// Records in a local file which folder is the bucket, so that an empty mount point is not taken
+    /// Records in a local file which directory is the bucket, so that an empty mount point is not taken
     /// for it after a restart. Has no effect on other stores.
     #[must_use]
     pub fn with_state_file(mut self, path: PathBuf) -> ObjectBucket {
@@ -99,7 +99,7 @@ impl ObjectBucket {
         &self.url
     }
 
-    /// The names of the topmost folders, without a listing of what is in them.
+    /// The names of the topmost object prefixes, without a listing of what is under them.
     ///
     /// # Errors
     /// The request failed.
@@ -211,7 +211,7 @@ impl Bucket for ObjectBucket {
             };
             let delete = |store: Arc<dyn ObjectStore>| async move {
                 match (delete_all(&*store, keys.clone()).await, fallback) {
-                    // Stores refuse DeleteObjects with many different errors.
+                    // Stores reject DeleteObjects with many different errors.
                     (Err(_), Some(fallback)) => delete_all(&*fallback, keys).await,
                     (outcome, _) => outcome,
                 }
@@ -237,7 +237,7 @@ impl fmt::Debug for ObjectBucket {
 }
 
 impl Drop for ObjectBucket {
-    /// Waits for nothing, because a folder's disk may hang and the caller may be a runtime's task.
+    /// Waits for nothing, because a directory's disk may hang and the caller may be a runtime's task.
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();

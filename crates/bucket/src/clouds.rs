@@ -65,7 +65,7 @@ fn boxed(store: impl ObjectStore) -> Box<dyn ObjectStore> {
     Box::new(store)
 }
 
-/// An error with its causes, in one short line. A store's refusal may quote the request's keys.
+/// An error with its causes, in one short line. A store's error response may quote the request's keys.
 pub(crate) fn shown(error: &object_store::Error, secrets: &[String]) -> String {
     const MAX_CHARS: usize = 600;
     let mut text = error.to_string();

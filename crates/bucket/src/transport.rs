@@ -86,7 +86,7 @@ async fn receive(response: &mut reqwest::Response, limit: Duration) -> Result<By
     Ok(chunks.concat().into())
 }
 
-/// Refuses responses that would wrongly report an object as missing, damaged, stored or deleted.
+/// Rejects responses that would wrongly report an object as missing, corrupt, stored or deleted.
 fn check_origin(
     method: &Method,
     root: Option<&str>,

@@ -242,7 +242,7 @@ fn forgotten_flag(error: &clap::Error, tool: &str) -> Option<String> {
     (is_name && has_topic).then(|| format!("If {word} is a topic: --topic {word}"))
 }
 
-/// The name of a tool in a path: without folders, and without the ending that scripts have.
+/// The name of a tool in a path: without directories, and without the ending that scripts have.
 fn tool_name(path: &OsStr) -> String {
     let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
     [".sh", ".bat", ".exe"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(&name).to_owned()

@@ -20,7 +20,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a topic or partition that a broker does not know is asked for again. It may have been created just now.
 pub(crate) const UNKNOWN_PARTITION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Purpose of a connection. Answers come in order, so slow requests have connections of their own.
+/// Purpose of a connection. Responses come in order, so slow requests have connections of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Lane {
     /// Short requests.
@@ -63,7 +63,7 @@ impl Client {
     /// commas.
     ///
     /// # Errors
-    /// An address is malformed, or no server answered within the connect timeout.
+    /// An address is malformed, or no server responded within the connect timeout.
     pub fn connect(bootstrap: &str, options: ClientOptions) -> BoxFuture<'_, Result<Client, ClientError>> {
         Box::pin(async move {
             let client = Client::unconnected(bootstrap, options)?;
@@ -167,7 +167,7 @@ impl Client {
     /// bootstrap server.
     ///
     /// # Errors
-    /// No server answers, or one refuses the login.
+    /// No server responds, or one rejects the credentials.
     pub fn any_connection(&self) -> BoxFuture<'_, Result<Arc<Connection>, ClientError>> {
         Box::pin(async move {
             let metadata = self.metadata();
@@ -179,14 +179,14 @@ impl Client {
             let turn = self.inner.turn.fetch_add(1, Ordering::Relaxed) % in_turn.max(1);
             candidates[..in_turn].rotate_left(turn);
             if self.inner.options.at_controllers {
-                // In Kafka only the active controller answers everything.
+                // In Kafka only the active controller handles all request types.
                 candidates.sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
             }
             let mut cause = String::new();
             for (id, host, port) in candidates {
                 match self.connection_to(id, Lane::Ordinary, &host, port).await {
                     Ok(connection) => return Ok(connection),
-                    // The other servers would refuse the login as well.
+                    // The other servers would reject the credentials as well.
                     Err(error) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => return Err(error),
                     Err(error) => cause = error.to_string(),
                 }
@@ -200,7 +200,7 @@ impl Client {
     /// Requests metadata of topics, unless a newer version than `seen` already has them.
     ///
     /// # Errors
-    /// No server answered.
+    /// No server responded.
     pub fn refresh<'a>(&'a self, seen: u64, topics: &'a [&str]) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
         Box::pin(async move {
             let _turn = self.inner.asking.lock().await;
@@ -214,7 +214,7 @@ impl Client {
     }
 
     /// The metadata, requested again once in each `metadata_max_age`. The old one stays in use if no
-    /// server answers.
+    /// server responds.
     pub(crate) async fn recent_metadata(&self) -> Arc<Metadata> {
         let is_old = {
             let mut renewed_at = self.inner.renewed_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -247,7 +247,7 @@ impl Client {
     /// Requests metadata of the named topics from any server, or of all topics with `None`.
     ///
     /// # Errors
-    /// No server answered, or the answer is an error.
+    /// No server responded, or the response is an error.
     pub(crate) fn metadata_of<'a>(
         &'a self,
         topics: Option<&'a [&str]>,
@@ -278,7 +278,7 @@ impl Client {
     /// Waits until a topic exists and each partition has a leader. Returns the metadata.
     ///
     /// # Errors
-    /// The topic's error if repeating the request does not help, or no server answered within the API timeout.
+    /// The topic's error if repeating the request does not help, or no server responded within the API timeout.
     /// `UNKNOWN_TOPIC_OR_PARTITION` comes after some seconds, or after the API timeout where asking creates the topic.
     pub fn topic<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
         Box::pin(async move {
@@ -297,7 +297,7 @@ impl Client {
                         let waits = self.inner.options.allow_auto_topic_creation
                             || t.error != ErrorCode::UnknownTopicOrPartition
                             || Instant::now() < known_by;
-                        // An earlier answer may be outdated: the topic may have been created since.
+                        // An earlier response may be outdated: the topic may have been created since.
                         let is_news = metadata.version > known;
                         if retry.is_over() || is_news && !(error.is_retriable() && waits) {
                             return Err(error);

@@ -13,10 +13,10 @@ use crate::retry::LONG_WAIT;
 use crate::throttle::Throttle;
 use crate::{ClientError, ClientOptions};
 
-/// Limit for an answer. Kafka's default limit for requests is 100 MiB.
+/// Limit for a response. Kafka's default limit for requests is 100 MiB.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
-/// A connection to a server. Requests are sent in the order of the calls, and answered in that
+/// A connection to a server. Requests are sent in the order of the calls, and responses arrive in that
 /// order. The future of a call may be dropped at any time.
 #[derive(Debug)]
 pub struct Connection {
@@ -41,7 +41,7 @@ impl Connection {
             .await
             .map_err(|_| broken(format!("no connection within {} ms", options.connect_timeout.as_millis())))?
             .map_err(|error| match error.kind() {
-                // Another attempt would be refused as well.
+                // Another attempt would be rejected as well.
                 io::ErrorKind::PermissionDenied => {
                     let code = ErrorCode::SaslAuthenticationFailed.code();
                     ClientError::server(code, Some(&error.to_string()), || address.clone())
@@ -106,11 +106,11 @@ impl Connection {
         self.versions.of(key).is_some()
     }
 
-    /// Sends a request in the highest common version up to `highest`, and waits for the answer.
+    /// Sends a request in the highest common version up to `highest`, and waits for the response.
     ///
     /// # Errors
     /// The connection broke (then it is unknown whether the server carried out the request), or the
-    /// answer is unreadable.
+    /// response is unreadable.
     pub fn request<R: Request>(
         &self,
         request: &R,
@@ -119,7 +119,7 @@ impl Connection {
         self.request_slow(request, highest, self.request_timeout)
     }
 
-    /// Like [`request`](Connection::request), with a separate time limit for answers that are
+    /// Like [`request`](Connection::request), with a separate time limit for responses that are
     /// expected to take long.
     ///
     /// # Errors
@@ -153,7 +153,7 @@ impl Connection {
         Some(pending)
     }
 
-    /// Sends a request that the server does not answer (Produce with acks=0).
+    /// Sends a request that has no response (Produce with acks=0).
     ///
     /// # Errors
     /// The connection is broken.

@@ -8,7 +8,7 @@ pub enum ClientError {
     /// A bootstrap address that is not `host:port`.
     #[error("bad server address {0:?}: expected a comma-separated list of host:port")]
     BadAddress(String),
-    /// No server answered.
+    /// No server responded.
     #[error("cannot connect to {servers}: {cause}")]
     Unreachable {
         /// The addresses tried.
@@ -40,7 +40,7 @@ pub enum ClientError {
         /// The request's name.
         api: &'static str,
     },
-    /// The server answered with an error.
+    /// The server responded with an error.
     #[error("{message}")]
     Server {
         /// Kafka's code.
@@ -48,7 +48,7 @@ pub enum ClientError {
         /// The server's message. If it sent none, what was requested and the code.
         message: String,
     },
-    /// An answer that does not follow the protocol.
+    /// A response that does not follow the protocol.
     #[error("unreadable response: {0}")]
     Decode(#[from] DecodeError),
     /// A request that the protocol cannot express.
@@ -82,14 +82,14 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// The error of an answer. Its text is the server's message, or else `what` and the code.
+    /// The error of a response. Its text is the server's message, or else `what` and the code.
     pub(crate) fn server(code: i16, message: Option<&str>, what: impl FnOnce() -> String) -> ClientError {
         let code = ErrorCode::from_code(code);
         let message = message.filter(|text| !text.is_empty());
         ClientError::Server { code, message: message.map_or_else(|| format!("{} ({code})", what()), str::to_owned) }
     }
 
-    /// Kafka's code, if the server answered with one.
+    /// Kafka's code, if the server responded with one.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             ClientError::Server { code, .. } => Some(*code),

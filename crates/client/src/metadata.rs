@@ -57,7 +57,7 @@ impl TopicMetadata {
 /// What is known of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Metadata {
-    /// Increases with each merged answer.
+    /// Increases with each merged response.
     pub version: u64,
     pub cluster_id: Option<String>,
     /// The node to which clients send changes of the metadata.
@@ -84,7 +84,7 @@ impl Metadata {
         self.partition(topic, partition)?.leader
     }
 
-    /// Merges an answer. A broker that lags may name an older leader than the known one, so the
+    /// Merges a response. A broker that lags may name an older leader than the known one, so the
     /// higher epoch wins.
     pub(crate) fn merge(&self, response: &MetadataResponse) -> Metadata {
         let brokers: BTreeMap<i32, BrokerAddress> = response

@@ -8,7 +8,7 @@ pub struct ClientOptions {
     /// How the client calls itself (`client.id`).
     pub client_id: String,
     /// Whether the bootstrap addresses are those of controllers (`bootstrap.controllers`, KIP-919).
-    /// Controllers answer what concerns the cluster, and nothing about records and groups.
+    /// Controllers handle requests about the cluster, and none about records and groups.
     pub at_controllers: bool,
     /// What the servers' listener requires (`security.protocol`, `sasl.jaas.config`).
     pub security: Security,

@@ -121,7 +121,7 @@ async fn the_next_server_is_asked_while_the_first_one_is_starting() {
 async fn a_record_is_given_up_at_the_end_of_its_time() {
     let broker = FakeBroker::start(vec![Reaction::Reject(ErrorCode::NotEnoughReplicas); 1_000]).await;
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
-    // Long enough for a first refusal on a busy machine.
+    // Long enough for a first rejection on a busy machine.
     let options = ProducerOptions { delivery_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
     let producer = Producer::new(client, options);
     let error = send(&producer, 0..1).await.remove(0).await.unwrap_err().to_string();

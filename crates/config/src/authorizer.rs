@@ -42,7 +42,7 @@ pub(super) fn derive(
     Ok(Some(authorizer))
 }
 
-/// Gives nodes the rights that they need of each other. `own` are the listeners on which this node
+/// Gives nodes the permissions that they need of each other. `own` are the listeners on which this node
 /// serves other nodes, each with the principal that it sees when this node connects to it.
 ///
 /// # Errors

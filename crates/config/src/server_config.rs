@@ -254,7 +254,7 @@ fn metadata_log_dir(settings: &Settings, log_dirs: &[PathBuf]) -> Result<PathBuf
     settings.text(key).map_or_else(|| Ok(log_dirs[0].clone()), |path| local_path(settings, key, path))
 }
 
-/// Refuses Windows paths on other systems, where they would name a folder like `C:kafkadata` below
+/// Rejects Windows paths on other systems, where they would name a directory like `C:kafkadata` below
 /// the working directory.
 fn local_path<T>(settings: &Settings, key: Setting<T>, path: &str) -> Result<PathBuf, ConfigError> {
     let has_drive = path.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) && path[1..].starts_with(':');

@@ -31,8 +31,8 @@ pub struct ControllerConfig {
     pub cluster_id: Option<String>,
     /// `directory.id` of `meta.properties`.
     pub directory_id: DirectoryId,
-    /// A description of the evidence that this node belonged to a cluster before this startup. If there
-    /// is any and the metadata log is empty, the node may only join a cluster, not help to form one.
+    /// Describes the evidence, if any, that this node belonged to a cluster before this startup. A node with such
+    /// evidence and an empty metadata log may join a cluster, but must not help to form one.
     pub earlier_life: Option<String>,
     /// The node's properties file, for the commands that messages suggest.
     pub settings_file: Option<PathBuf>,
@@ -61,8 +61,8 @@ impl ControllerConfig {
         }
     }
 
-    /// Whether the settings show that there are other controllers. A single bootstrap server may be this
-    /// one under another name.
+    /// Whether the configuration implies that other controllers exist. A single bootstrap server does not, because it
+    /// may be this controller under another host name.
     pub(crate) fn names_other_controllers(&self) -> bool {
         self.voters.iter().any(|voter| voter.node_id != self.node_id) || self.bootstrap_servers.len() > 1
     }
@@ -85,13 +85,13 @@ pub struct KafkaClients {
     pub security: ListenerSecurity,
     /// The network threads, which stop when the controller stops.
     pub threads: Arc<NetworkThreads>,
-    /// Receives the metadata whenever the controller has applied something, and whether the
-    /// controller has caught up with the quorum.
+    /// A callback that is invoked after the controller applies metadata. Its arguments are the new image and whether
+    /// the controller has caught up with the quorum.
     pub publish: Arc<dyn Fn(MetadataImage, bool) + Send + Sync>,
     pub secondary: Vec<SecondaryListener>,
 }
 
-/// Another listener of `controller.listener.names`. It shares the threads and limits of the first.
+/// An additional listener from `controller.listener.names`. It shares the first listener's threads and limits.
 #[derive(Clone)]
 pub struct SecondaryListener {
     pub name: Arc<str>,
@@ -127,8 +127,8 @@ pub struct Voter {
     pub port: u16,
 }
 
-/// Timings and limits of Raft for controllers that are close to each other. All times grow with the
-/// distance between controllers.
+/// Raft's timeouts and limits. The times apply to a low-latency network, and are scaled up as the latency between the
+/// controllers grows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftTimings {
     /// The interval of the leader's heartbeats. It is also the deadline of one AppendEntries
@@ -147,8 +147,9 @@ pub struct RaftTimings {
 }
 
 impl RaftTimings {
-    /// Timings with which followers wait `ms` for a silent leader (`controller.quorum.fetch.timeout.ms`), but not less
-    /// than by default. A leader whose death was noticed is still replaced immediately.
+    /// Returns timings with which followers wait `ms` (`controller.quorum.fetch.timeout.ms`) for an unresponsive
+    /// leader. The timings are never shorter than the defaults. A leader that is known to be dead is still replaced
+    /// immediately.
     pub fn with_fetch_timeout(ms: u64) -> RaftTimings {
         let default = RaftTimings::default();
         // A follower waits for the end of the lease, and then for its own timeout.

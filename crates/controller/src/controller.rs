@@ -27,7 +27,7 @@ use crate::service::{
 const INPUT_LIMIT: usize = 1024;
 /// How long a stopping controller waits for running tasks.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long the only voter waits until the stopped broker of its node is fenced.
+/// How long a controller that is the only voter waits at shutdown for the broker on the same node to be fenced.
 const FENCING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Stack size of the controller's threads. tonic needs this much in a debug build.
 const STACK_BYTES: usize = 2 << 20;
@@ -87,7 +87,7 @@ impl std::fmt::Debug for Clients {
 }
 
 impl Controller {
-    /// Opens the metadata directory, or creates it, and starts nothing.
+    /// Opens or creates the metadata directory without starting the controller.
     ///
     /// # Errors
     /// The directory cannot be used.
@@ -170,8 +170,9 @@ impl Controller {
     }
 }
 
-/// Opens the metadata directory. If there are other controllers, a corrupt directory is set aside. The controller then
-/// joins as a new member, as after the loss of its disk, so that it never votes without what it has acknowledged.
+/// Opens the metadata directory. If it is corrupt and other controllers exist, moves it aside and starts with an empty
+/// one. The controller then joins as a new member, as after a disk loss, because it must not vote under its old
+/// identity without the entries that it acknowledged.
 fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
     let problem = match Controller::open(config) {
         Err(StartError::Corrupt(problem)) => problem,
@@ -343,7 +344,7 @@ async fn serve(
 }
 
 async fn wait_for_failure(mut failure: watch::Receiver<Option<String>>) {
-    // The sender lives as long as the quorum.
+    // The error can be ignored, because the channel's sender lives as long as the quorum.
     let _ = failure.wait_for(Option::is_some).await;
 }
 

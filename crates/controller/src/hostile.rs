@@ -25,7 +25,7 @@ pub fn broker_message(kind: u8, bytes: &[u8]) {
     crate::service::hostile::message(kind, Bytes::copy_from_slice(bytes));
 }
 
-/// A valid snapshot, and the values of a valid log entry.
+/// Returns seed inputs for fuzzing: a valid snapshot file, and the stored values of a valid log entry.
 pub fn examples() -> (Vec<u8>, Vec<Vec<u8>>) {
     raft::examples()
 }

@@ -21,7 +21,7 @@ pub struct ControllerMetrics {
 #[derive(Debug, Clone)]
 pub struct ControllerMeasures {
     pub health: ControllerHealth,
-    /// `None` if Raft did not respond.
+    /// Raft's metrics, or `None` if Raft did not respond in time.
     pub raft: Option<RaftMeasures>,
     pub cluster: ClusterMeasures,
     pub unclean_elections: u64,
@@ -47,17 +47,18 @@ impl ControllerMetrics {
         ControllerMetrics { quorum, health }
     }
 
-    /// The controller's metadata, which is empty until it has caught up. `None` once it has stopped.
+    /// Returns the controller's metadata image, or `None` if the controller has stopped. The image is empty until the
+    /// controller has caught up with the quorum.
     pub fn image(&self) -> Option<MetadataImage> {
         Some(self.quorum.upgrade()?.current_image())
     }
 
-    /// Why the controller does not vote although it should be a voter.
+    /// Returns the reason if this controller should be a voter but is not voting.
     pub fn why_not_voting(&self) -> Option<&'static str> {
         self.quorum.upgrade().map_or(Some("it has stopped"), |quorum| quorum.why_not_voting())
     }
 
-    /// `None` once the controller has stopped.
+    /// Collects the current metrics. Returns `None` if the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;
         let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.measure()).await.ok().flatten();

@@ -28,7 +28,7 @@ pub enum Incident {
         group: Str,
         is_classic: bool,
     },
-    /// The record of a classic group exceeds the limit of the topic.
+    /// A classic group's metadata record exceeds the maximum record size of `__consumer_offsets`.
     GroupTooLarge {
         group: Str,
         members: usize,
@@ -51,7 +51,8 @@ pub enum Incident {
         client_id: Str,
         host: Str,
     },
-    /// Partitions are not added, because the transaction's record would exceed the limit of the topic.
+    /// Partitions are not added, because the transaction's record would exceed the maximum record size of
+    /// `__transaction_state`.
     TransactionTooLarge {
         id: Str,
         partitions: usize,
@@ -75,8 +76,7 @@ pub struct Client {
 pub enum RebalanceCause {
     Joined(Client),
     Left(Client),
-    /// A member has another subscription, or asks for a rebalance. Classic members may give a
-    /// reason (KIP-800).
+    /// A member has changed its subscription, or asks for a rebalance. Classic members may give a reason (KIP-800).
     Changed(Client, Option<Str>),
     TopicsChanged,
     /// The topics, settings or tasks of a streams group have changed. Tasks also move when they are
@@ -109,7 +109,7 @@ impl Incident {
         }
     }
 
-    /// The group or transactional id; empty if several are meant.
+    /// Returns the group id or transactional id, or an empty string if the incident concerns several ids.
     pub fn name(&self) -> &str {
         match self {
             Incident::Rebalance { group, .. }
@@ -124,7 +124,7 @@ impl Incident {
         }
     }
 
-    /// Whether a client has failed, or cannot be served.
+    /// Whether the incident is logged as a warning, because a client has failed or cannot be served.
     pub fn is_warning(&self) -> bool {
         matches!(
             self,
@@ -214,5 +214,5 @@ impl Display for RebalanceCause {
     }
 }
 
-/// Kafka's clients truncate the reason for a rejoin to this length, too.
+/// The maximum length of a member's rejoin reason. Kafka's clients truncate the reason to the same length.
 const MAX_REASON_CHARS: usize = 255;

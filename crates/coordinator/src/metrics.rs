@@ -1,9 +1,9 @@
 use raftsman_types::Counter;
 
-/// What coordinators have written since the broker started.
+/// Counters for the records that coordinators have written since the broker started.
 #[derive(Debug, Default)]
 pub struct CoordinatorMetrics {
     pub offset_commits: Counter,
-    /// New assignments of groups.
+    /// The number of new group assignments.
     pub rebalances: Counter,
 }

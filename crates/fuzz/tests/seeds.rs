@@ -9,7 +9,7 @@ use raftsman_fuzz::{TARGETS, Target};
 /// The total number of mutations for each target.
 const MUTATIONS: usize = 4_000;
 
-/// The folder of inputs that have found a bug: `fuzz/regressions/<target>/<the bug>`.
+/// The directory of inputs that have found a bug: `fuzz/regressions/<target>/<the bug>`.
 fn regressions_home() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fuzz/regressions")
 }

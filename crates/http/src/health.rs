@@ -30,7 +30,7 @@ pub struct Status {
     pub failure: Option<String>,
 }
 
-/// What the answers are about.
+/// What the responses are about.
 #[derive(Clone)]
 pub struct NodeHandles {
     pub status: watch::Receiver<Status>,

@@ -68,7 +68,7 @@ pub struct HttpThread {
 
 impl HttpThread {
     /// # Errors
-    /// The system refuses a thread or an event queue.
+    /// The system cannot create a thread or an event queue.
     pub fn console(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<HttpThread> {
         let parts = Arc::new(Parts::new(broker, options));
         let router = router::console(parts.clone());
@@ -77,7 +77,7 @@ impl HttpThread {
     }
 
     /// # Errors
-    /// The system refuses a thread or an event queue.
+    /// The system cannot create a thread or an event queue.
     pub fn registry(
         socket: ListeningSocket,
         broker: &BrokerState,
@@ -90,7 +90,7 @@ impl HttpThread {
     /// `bootstrap` is the inter-broker listener of this node, which the proxy uses as a client.
     ///
     /// # Errors
-    /// The system refuses a thread or an event queue.
+    /// The system cannot create a thread or an event queue.
     pub fn proxy(
         socket: ListeningSocket,
         broker: &BrokerState,

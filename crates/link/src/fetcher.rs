@@ -63,7 +63,7 @@ pub(crate) struct Fetcher {
     broker: SourceBroker,
     options: ClientOptions,
     connection: Option<Connection>,
-    /// The next request starts with this partition, for which the last response had no room.
+    /// The next request starts with this partition, for which the last response had no space.
     first: Option<TopicIdPartition>,
 }
 

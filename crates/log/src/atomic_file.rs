@@ -7,12 +7,11 @@ use std::path::{Path, PathBuf};
 use crate::error::{IoContext, StorageError};
 use crate::fs::{FileSystem, OpenMode, read_full_at};
 
-/// Suffix of a file that has not been renamed into place yet. Opening a log removes those that a
-/// crash left.
+/// Suffix of a file that has not been renamed into place yet. Opening a log removes any such files left by a crash.
 pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
 
-/// Upper limit for a checkpoint or snapshot: a million lines with the longest topic names. A larger
-/// file is not one of ours.
+/// The maximum size of a checkpoint or snapshot file, enough for a million lines with the longest topic names. A larger
+/// file is rejected as invalid.
 const MAX_SMALL_FILE_BYTES: u64 = 256 << 20;
 
 /// Writes and syncs a temporary file, renames it into place and syncs the directory.
@@ -22,8 +21,8 @@ pub(crate) fn write_atomically(fs: &dyn FileSystem, path: &Path, bytes: &[u8]) -
     fs.sync_directory(directory).sync_context(directory)
 }
 
-/// Writes a temporary file and renames it into place. With `sync` the content, but not the name,
-/// survives a power cut.
+/// Writes a temporary file and renames it into place. With `sync`, the content is synced before the rename. The
+/// directory is never synced, so a power failure may undo the rename.
 pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(TEMPORARY_SUFFIX);
@@ -48,7 +47,7 @@ fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bo
     if sync { file.sync_data().context("write out", temporary) } else { Ok(()) }
 }
 
-/// Reads a small file completely; `None` if it does not exist.
+/// Reads a small file completely. Returns `None` if it does not exist.
 pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     let file = match fs.open(path, OpenMode::Read) {
         Ok(file) => file,

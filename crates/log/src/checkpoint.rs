@@ -31,7 +31,7 @@ pub(crate) fn parse_checkpoint<T>(
     checkpoint_lines(path, bytes)?.into_iter().map(entry).collect()
 }
 
-/// The lines of a checkpoint file's entries.
+/// Checks the version and entry count of a checkpoint file, and returns its entry lines.
 pub(crate) fn checkpoint_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
     let malformed = |reason: String| LogError::MalformedFile { path: path.to_owned(), reason };
     let text = std::str::from_utf8(bytes).map_err(|_| malformed("it is not text".to_owned()))?;

@@ -27,7 +27,8 @@ impl ColdRead {
 /// The first bytes that a read needed and did not find in memory.
 pub(crate) type MissingBytes = OnceLock<ColdRead>;
 
-/// A read-only file. With `missing`, it reads only what is in memory and records the first bytes that are not.
+/// A read-only view of a file. If `missing` is set, a read that would block on the disk fails, and the range of the
+/// first such read is stored in `missing`.
 #[derive(Debug)]
 pub(crate) struct FileReader {
     pub(crate) file: Arc<dyn File>,
@@ -50,7 +51,7 @@ impl File for FileReader {
                 _ => return,
             };
             let cold = ColdRead { file: Arc::clone(&self.file), offset, length: buffer.len(), reports_residency };
-            // Only the first miss counts: whatever is read after it is discarded.
+            // Only the first cache miss is recorded, because the caller discards everything read after it.
             let _ = missing.set(cold);
         })
     }

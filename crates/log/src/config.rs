@@ -23,16 +23,16 @@ pub struct LogConfig {
     pub retention_bytes: i64,
     /// `remote.storage.enable`. If set, `retention_ms` and `retention_bytes` hold `local.retention.*`.
     pub is_tiered: bool,
-    /// `flush.messages`: [`crate::Log::flush_is_due`] after this many records.
+    /// `flush.messages`: [`crate::Log::flush_is_due`] returns true once this many records are unflushed.
     pub flush_messages: u64,
-    /// `flush.ms`: [`crate::Log::flush_is_due`] after this time.
+    /// `flush.ms`: [`crate::Log::flush_is_due`] returns true once records have been unflushed for this long.
     pub flush_ms: i64,
     /// `message.timestamp.type`.
     pub message_timestamp_type: TimestampType,
     /// `producer.id.expiration.ms`: an idle producer is forgotten after this time.
     pub producer_id_expiration_ms: i64,
-    /// The most producers remembered beside those with an open transaction; those idle the longest
-    /// are forgotten first. Not a Kafka setting: Kafka has no limit.
+    /// The maximum number of producers whose state is kept, not counting those with an open transaction. The least
+    /// recently active are evicted first. Kafka has no such limit.
     pub max_producer_ids: usize,
     /// Whether `cleanup.policy` includes `compact`, which keeps only the newest record of each key.
     pub compact: bool,
@@ -51,8 +51,8 @@ pub struct LogConfig {
     /// The most bytes of recent batches cached for reads at the tail. Not a Kafka setting; see
     /// [`crate::CacheBudget`].
     pub tail_cache_bytes: usize,
-    /// The smallest append whose write may be left to the next flush if there is no journal. Not a
-    /// Kafka setting; see [`crate::Log::defer_writes`].
+    /// If there is no journal, an append must be at least this large for its write to be deferred to the next flush.
+    /// This is not a Kafka setting; see [`crate::Log::defer_writes`].
     pub defer_from_bytes: usize,
 }
 

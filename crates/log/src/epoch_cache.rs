@@ -23,7 +23,7 @@ pub(crate) struct EpochCache {
 }
 
 impl EpochCache {
-    /// `None` if epochs or offsets do not increase.
+    /// Creates a cache from `entries`. Returns `None` if the epochs or offsets are negative or do not increase.
     pub(crate) fn from_entries(entries: Vec<EpochEntry>) -> Option<EpochCache> {
         let rising = entries.windows(2).all(|w| w[0].epoch < w[1].epoch && w[0].start_offset < w[1].start_offset);
         let sane = entries.first().is_none_or(|e| e.epoch.0 >= 0 && e.start_offset >= 0);
@@ -38,7 +38,7 @@ impl EpochCache {
         self.entries.last().copied()
     }
 
-    /// Whether `epoch` may start or continue at the log's end.
+    /// Returns whether `epoch` may start or continue at the log's end.
     pub(crate) fn accepts(&self, epoch: LeaderEpoch) -> bool {
         self.latest().is_none_or(|latest| epoch >= latest.epoch)
     }
@@ -64,8 +64,8 @@ impl EpochCache {
         changed
     }
 
-    /// Removes epochs that end at or before `start_offset`, and moves the start of the epoch that
-    /// contains it there. Returns whether anything changed.
+    /// Removes epochs that end at or before `start_offset`, and makes the epoch that contains `start_offset` begin at
+    /// that offset. Returns whether anything changed.
     pub(crate) fn truncate_from_start(&mut self, start_offset: Offset) -> bool {
         let covering = self.entries.partition_point(|entry| entry.start_offset <= start_offset);
         let Some(last) = covering.checked_sub(1) else { return false };
@@ -83,7 +83,7 @@ impl EpochCache {
         changed
     }
 
-    /// The epoch that wrote `offset`.
+    /// Returns the epoch that wrote `offset`.
     pub(crate) fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|entry| entry.start_offset <= offset);
         Some(self.entries[after.checked_sub(1)?].epoch)
@@ -93,9 +93,9 @@ impl EpochCache {
         self.entries.first().map(|entry| entry.epoch)
     }
 
-    /// The largest epoch at or below `requested`, and its end offset (KIP-279). For an epoch older
-    /// than all known ones this is the requested epoch with the start of the log: its data is
-    /// deleted, and a replica that still has some must start there.
+    /// Returns the largest epoch at or below `requested`, and its end offset (KIP-279). If `requested` is older than
+    /// all known epochs, its records are deleted. The result is then `requested` and the start offset of the oldest
+    /// known epoch, which is where the follower must continue.
     pub(crate) fn end_offset_for(
         &self,
         requested: LeaderEpoch,

@@ -31,13 +31,13 @@ impl EpochFile {
         EpochFile { path: directory.join(EPOCH_FILE_NAME), versions: Mutex::default() }
     }
 
-    /// Reads the file. `None` if it is missing, invalid, or empty as Kafka creates it; the epochs are
-    /// then rebuilt from the batches.
+    /// Reads the file. Returns `None` if it is missing, invalid, or empty as Kafka creates it; the epochs are then
+    /// rebuilt from the batches.
     pub(crate) fn read(&self, fs: &dyn FileSystem) -> Result<Option<EpochCache>, StorageError> {
         let Some(bytes) = read_small(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
-        // The file is not always synced. After a power cut the last number may have lost digits and
-        // still be a number.
+        // Require the final newline. The file is not always synced, so a power failure may truncate the last number to
+        // one that still parses.
         let whole = bytes.ends_with(b"\n").then_some(&bytes).ok_or_else(|| malformed("its last line is incomplete"));
         let parsed = whole
             .and_then(|bytes| {
@@ -72,9 +72,8 @@ impl EpochFile {
         Ok(())
     }
 
-    /// Writes `entries`, unless this or a later version has been written already.
-    /// [`EpochFile::sync_content`] and a sync of the directory make it durable, or a sync of the
-    /// whole volume.
+    /// Writes `entries`, unless this or a later version has been written already. To make the write durable, either
+    /// call [`EpochFile::sync_content`] and sync the directory, or sync the whole volume.
     pub(crate) fn write_unsynced(
         &self,
         fs: &dyn FileSystem,
@@ -95,9 +94,9 @@ impl EpochFile {
         Ok(())
     }
 
-    /// Writes `text` into the existing file if it only adds entries, and returns whether it did.
-    /// That costs a tenth of replacing the file, and every replica does it after a change of leader.
-    /// No entry moves, so a mix of old and new bytes has a wrong count or an unfinished line.
+    /// Overwrites the file in place if `text` only appends entries, and returns whether it did. Every replica appends
+    /// an entry after a leader change, and this costs a tenth of replacing the file. A torn write is detectable:
+    /// existing entries do not move, so it leaves a wrong count or an incomplete line.
     fn extend_in_place(&self, fs: &dyn FileSystem, text: &str) -> Result<bool, StorageError> {
         let file = match fs.open(&self.path, OpenMode::ReadWrite) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
@@ -106,7 +105,7 @@ impl EpochFile {
         let mut stored = vec![0; text.len() + 1];
         let length = read_full_at(&*file, &mut stored, 0).context("read", &self.path)?;
         let header = text.split_inclusive('\n').take(2).map(str::len).sum::<usize>();
-        // Compares from the line feed that ends the header.
+        // Compare the entries, starting at the newline that ends the header.
         let entries = stored[..length].get(header - 1..);
         if !entries.is_some_and(|entries| text.as_bytes()[header - 1..].starts_with(entries)) {
             return Ok(false);
@@ -115,7 +114,7 @@ impl EpochFile {
         Ok(true)
     }
 
-    /// Whether this version, or a later one, has been written.
+    /// Returns whether this version, or a later one, has been written.
     pub(crate) fn has(&self, version: u64) -> bool {
         self.versions().written >= version
     }

@@ -28,34 +28,32 @@ impl StorageError {
         StorageError { is_sync: true, ..StorageError::new("sync", path, source) }
     }
 
-    /// Whether a write failed because the disk is full. Its outcome is certain, so it can be
-    /// retried once there is space. A *sync* that fails for lack of space is like any other failed
-    /// sync: the content of the disk is unknown.
+    /// Returns whether a write failed because the disk is full. Its outcome is certain, so it can be retried once there
+    /// is space. A *sync* that fails for lack of space is like any other failed sync: the content of the disk is
+    /// unknown.
     pub fn is_out_of_space(&self) -> bool {
         let no_space = matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
         no_space && !self.is_sync
     }
 
-    /// Whether a file could not be opened because the process or the system has too many open
-    /// files. This says nothing about the disk, and nothing was done, so the operation can be
-    /// retried.
+    /// Returns whether a file could not be opened because the process or the system has too many open files. This says
+    /// nothing about the disk, and nothing was done, so the operation can be retried.
     pub fn is_out_of_files(&self) -> bool {
         is_out_of_files(&self.source)
     }
 
-    /// Whether a file's content is invalid. Other files on the disk are not affected.
+    /// Returns whether a file's content is invalid. Other files on the disk are not affected.
     pub fn is_corruption(&self) -> bool {
         self.source.kind() == io::ErrorKind::InvalidData
     }
 
-    /// Whether the cause is temporary (no disk space or no file descriptors) and the log is
-    /// unchanged.
+    /// Returns whether the cause is temporary (no disk space or no file descriptors) and the log is unchanged.
     pub fn is_transient(&self) -> bool {
         self.is_out_of_space() || self.is_out_of_files()
     }
 
-    /// Turns a transient error into a permanent one, because it struck in the middle of a change
-    /// that can neither be undone nor repeated.
+    /// Turns a transient error into a permanent one. Use this when the error interrupted a change that can be neither
+    /// undone nor retried.
     pub(crate) fn into_permanent(self) -> StorageError {
         let remedy = match () {
             () if self.is_out_of_space() => "free disk space and restart the broker",
@@ -73,7 +71,7 @@ impl From<StorageError> for io::Error {
     }
 }
 
-/// Advice for errors that come from the node's setup and not from the disk.
+/// Returns advice for errors that come from the node's setup and not from the disk.
 fn setup_advice(error: &io::Error) -> &'static str {
     match Errno::from_io_error(error) {
         Some(Errno::ACCESS) => "; the node's user must own the log directory and all files in it (chown -R)",
@@ -87,7 +85,7 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|code| missing.contains(&code))
 }
 
-/// Parses the base offset from the path of a segment's `.log` file. `None` for any other path.
+/// Parses the base offset from the path of a segment's `.log` file. Returns `None` for any other path.
 pub fn segment_base_offset(path: &Path) -> Option<Offset> {
     let digits = path.file_name()?.to_str()?.strip_suffix(".log")?;
     digits.parse().ok()
@@ -96,7 +94,8 @@ pub fn segment_base_offset(path: &Path) -> Option<Offset> {
 pub(crate) trait IoContext<T> {
     fn context(self, operation: &'static str, path: &Path) -> Result<T, StorageError>;
 
-    /// For a sync that must not be retried, even if it failed for lack of space.
+    /// Like `context`, but marks the error as a failed sync. A failed sync must not be retried, even if the cause was a
+    /// full disk.
     fn sync_context(self, path: &Path) -> Result<T, StorageError>;
 }
 
@@ -144,7 +143,7 @@ pub enum LogError {
         recovery_point: Offset,
         reason: String,
     },
-    /// A segment has messages from before Kafka 0.11 and was left as it is.
+    /// A segment has messages from before Kafka 0.11 that were not converted. The file is unchanged.
     #[error("{} has messages from before Kafka 0.11 that cannot be converted: {reason}", path.display())]
     LegacyFormat { path: PathBuf, reason: String },
     /// A checkpoint or metadata file cannot be parsed.
@@ -161,7 +160,8 @@ pub enum LogError {
     },
 }
 
-/// The remedy for an unreadable file. Empty where the caller adds its own.
+/// Returns advice to append to the error message for a malformed file, or an empty string if the caller supplies the
+/// advice.
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("partition.metadata") => {
@@ -172,12 +172,12 @@ fn remedy(path: &Path) -> &'static str {
 }
 
 impl LogError {
-    /// Whether the disk is full. The log is unchanged and stays online.
+    /// Returns whether the disk is full. The log is unchanged and stays online.
     pub fn is_out_of_space(&self) -> bool {
         matches!(self, LogError::Storage(error) if error.is_out_of_space())
     }
 
-    /// Whether too many files are open. The log is unchanged and stays online.
+    /// Returns whether too many files are open. The log is unchanged and stays online.
     pub fn is_out_of_files(&self) -> bool {
         matches!(self, LogError::Storage(error) if error.is_out_of_files())
     }
@@ -276,7 +276,7 @@ pub enum ReadError {
 }
 
 impl ReadError {
-    /// The base offset of the segment whose file is corrupt or missing, if that is the cause.
+    /// Returns the base offset of the segment whose file is corrupt or missing, if that is the cause.
     pub fn corrupt_segment(&self) -> Option<Offset> {
         match self {
             ReadError::Corrupt { path, .. } => segment_base_offset(path),
@@ -287,7 +287,7 @@ impl ReadError {
         }
     }
 
-    /// Whether too many files are open. The read can be retried.
+    /// Returns whether too many files are open. The read can be retried.
     pub fn is_out_of_files(&self) -> bool {
         matches!(self, ReadError::Storage(error) if error.is_out_of_files())
     }

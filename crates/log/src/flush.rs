@@ -27,9 +27,10 @@ pub struct FlushTicket {
     pub(crate) files: Vec<TicketFile>,
     /// Index and snapshot files of segments rolled since the last flush.
     pub(crate) side_files: Vec<PathBuf>,
-    /// The number of file name changes that the ticket makes durable, if there are any.
+    /// The log's count of directory changes (files created, renamed or removed) when the flush began. `None` if the
+    /// directory needs no sync.
     pub(crate) names: Option<u64>,
-    /// Whether the log is new, so that the name of its directory has to be synced, too.
+    /// Whether the log's directory is new, so its parent directory must be synced too.
     pub(crate) is_new: bool,
     pub(crate) epochs: Option<TicketEpochs>,
     pub(crate) sync_failure: Arc<SyncFailure>,
@@ -46,7 +47,7 @@ pub(crate) struct TicketFile {
     pub(crate) size: u64,
     pub(crate) path: PathBuf,
     pub(crate) file: Arc<dyn File>,
-    /// Appends whose write was left to this flush.
+    /// Deferred appends that this flush must write before it syncs the file.
     pub(crate) writes: Option<DueWrites>,
 }
 
@@ -63,7 +64,7 @@ impl FlushTicket {
         self.upto
     }
 
-    /// The size of the deferred appends that the ticket writes.
+    /// Returns the size of the deferred appends that the ticket writes.
     pub fn deferred_bytes(&self) -> usize {
         self.files.iter().flat_map(|file| &file.writes).map(DueWrites::bytes).sum()
     }
@@ -76,20 +77,19 @@ impl FlushTicket {
         }
     }
 
-    /// Syncs the ticket's files one by one; `dir::LogDirectory::begin_syncs` starts those of
-    /// several logs together. This can take long, so call it where blocking is allowed. A second
-    /// call returns the first outcome, because a second sync after an error proves nothing.
+    /// Syncs the ticket's files one by one; `dir::LogDirectory::begin_syncs` starts the syncs of several logs together.
+    /// This can take long, so call it where blocking is allowed. A second call returns the first outcome, because a
+    /// second sync after an error proves nothing.
     ///
     /// # Errors
-    /// The first failure. `Log::complete_flush` takes the log offline for it, unless it is
-    /// transient.
+    /// Returns the first I/O error. Unless the error is transient, `Log::complete_flush` then takes the log offline.
     pub fn sync(&self) -> io::Result<()> {
         let outcome = self.outcome.get_or_init(|| self.sync_all());
         outcome.clone().map_err(io::Error::other)
     }
 
-    /// Writes what a sync of the whole volume does not cover: data that is not written yet. Returns
-    /// whether a sync is still needed; if not, the ticket has its outcome.
+    /// Writes the deferred appends and leader epochs to their files, so that a volume sync covers them. Returns true if
+    /// the ticket still needs a sync, and false if it has already succeeded or failed.
     pub(crate) fn write_out(&self) -> bool {
         if self.outcome.get().is_some() {
             return false;

@@ -1,5 +1,5 @@
-//! Access to `meta.properties`, which has two writers: the node, for the directory's identity, and
-//! the journal, for its mark.
+//! Access to `meta.properties`, which has two writers. The node writes the directory's identity, and the journal writes
+//! a mark that shows that a journal exists.
 //!
 //! The mark is a suffix of the version. Kafka and releases without a journal reject such a version,
 //! so they cannot open a directory whose segments lack flushed records.
@@ -20,7 +20,7 @@ const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)
 /// directory's journal, and writes are rare.
 static WRITING: Mutex<()> = Mutex::new(());
 
-/// Replaces the file durably and keeps its mark.
+/// Replaces `meta.properties` durably, preserving the `+journal` mark on its version.
 pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) -> Result<(), StorageError> {
     let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
     let path = directory.join(NAME);
@@ -28,7 +28,7 @@ pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) 
     write_atomically(fs, &path, with_mark(text, is_marked).as_bytes())
 }
 
-/// Sets or removes the mark durably. The other lines stay as they are.
+/// Sets or removes the `+journal` mark in `meta.properties` durably. The other lines stay as they are.
 pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked: bool) -> Result<(), StorageError> {
     let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
     let path = directory.join(NAME);
@@ -38,7 +38,7 @@ pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked:
     if new == old { Ok(()) } else { write_atomically(fs, &path, new.as_bytes()) }
 }
 
-/// Whether the directory has the file, but not the mark.
+/// Returns whether `meta.properties` exists and its version lacks the `+journal` mark.
 pub(crate) fn lacks_journal_mark(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
     Ok(read_small(fs, &directory.join(NAME))?.is_some_and(|text| !has_mark(&text)))
 }

@@ -16,25 +16,24 @@ pub use crate::producer::{SnapshotEntry, snapshot_entries};
 pub const OFFSET_ENTRY_BYTES: usize = OffsetEntry::BYTES;
 pub const TIME_ENTRY_BYTES: usize = TimeEntry::BYTES;
 
-/// The complete entries of a segment's `.index`: the last offset of a batch and the batch's
-/// position in the `.log`.
+/// Returns the complete entries of a segment's `.index`: the last offset of a batch and the batch's position
+/// in the `.log`.
 pub fn offset_index_entries(bytes: &[u8], base_offset: Offset) -> Vec<(Offset, u32)> {
     let entries = bytes.chunks_exact(OFFSET_ENTRY_BYTES).map(OffsetEntry::decode);
     entries.map(|entry| (base_offset.saturating_add(i64::from(entry.relative_offset)), entry.position)).collect()
 }
 
-/// The complete entries of a segment's `.timeindex`: a timestamp in ms since 1970 and the last
-/// offset of the batch that has it.
+/// Returns the complete entries of a segment's `.timeindex`: a timestamp in ms since 1970 and the last offset
+/// of the batch that has it.
 pub fn time_index_entries(bytes: &[u8], base_offset: Offset) -> Vec<(i64, Offset)> {
     let entries = bytes.chunks_exact(TIME_ENTRY_BYTES).map(TimeEntry::decode);
     entries.map(|entry| (entry.timestamp, base_offset.saturating_add(i64::from(entry.relative_offset)))).collect()
 }
 
-/// The entries of a `leader-epoch-checkpoint`: an epoch and its start offset. `path` is used in the
-/// error only.
+/// Returns the entries of a `leader-epoch-checkpoint`: an epoch and its start offset. `path` is used in the error only.
 ///
 /// # Errors
-/// `MalformedFile`.
+/// Returns `MalformedFile` if the bytes cannot be parsed.
 pub fn leader_epochs(path: &Path, bytes: &[u8]) -> Result<Vec<(LeaderEpoch, Offset)>, LogError> {
     parse_checkpoint(path, bytes, |words| match words {
         [epoch, start] => Some((LeaderEpoch(epoch.parse().ok()?), start.parse().ok()?)),

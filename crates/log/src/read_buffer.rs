@@ -1,5 +1,5 @@
-//! Buffers for large reads. A new buffer has to be zeroed, and often its pages have to be mapped,
-//! which costs more than the read. So a few are used again.
+//! A pool of buffers for large reads. Buffers are reused because zeroing a new one and mapping its pages
+//! costs more than the read itself.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 /// Smaller buffers are not pooled, because the allocator serves them without mapping new pages.
 const RECYCLED_FROM_BYTES: usize = 64 << 10;
-/// The limit of all unused buffers together.
+/// The maximum total size of the unused buffers in the pool.
 const MAX_SPARE_BYTES: usize = 8 << 20;
 
 pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
@@ -22,8 +22,8 @@ impl BufferPool {
         BufferPool { spare: Mutex::new(Vec::new()) }
     }
 
-    /// Lets `fill` write up to `length` bytes, and returns as many as it reports. The buffer that it
-    /// gets may hold another read's bytes.
+    /// Calls `fill` with a buffer of `length` bytes, and returns the part that `fill` reports as written. The
+    /// buffer may still contain data from an earlier read.
     pub(crate) fn read<E>(
         &'static self,
         length: usize,
@@ -50,7 +50,7 @@ impl BufferPool {
         }
     }
 
-    /// `None` if buffers of this length are not kept.
+    /// Locks and returns the list of unused buffers, or returns `None` if buffers of this length are not pooled.
     fn spare_for(&self, length: usize) -> Option<MutexGuard<'_, Vec<Vec<u8>>>> {
         let is_kept = (RECYCLED_FROM_BYTES..=MAX_SPARE_BYTES).contains(&length);
         is_kept.then(|| self.spare.lock().unwrap_or_else(PoisonError::into_inner))

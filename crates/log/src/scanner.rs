@@ -26,7 +26,7 @@ pub(crate) enum Scanned<T> {
     Batch(T),
     /// The file ends exactly here.
     End,
-    /// Not a complete batch.
+    /// The bytes at this position are not a complete batch.
     Bad(BatchError),
 }
 
@@ -70,13 +70,13 @@ impl<'a> BatchScanner<'a> {
         Ok(Scanned::Batch(header))
     }
 
-    /// The whole batch at the position, without moving. Parse its header first.
+    /// Reads the whole batch at the current position without advancing. `header` must be that batch's header.
     pub(crate) fn batch(&mut self, header: &BatchHeader) -> Result<Bytes, StorageError> {
         self.bytes(header.size_in_bytes())
     }
 
-    /// The message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a crash nor corruption
-    /// produces such a message. The position does not advance.
+    /// Returns the message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a
+    /// crash nor corruption produces such a message. The position does not advance.
     pub(crate) fn legacy_message(&mut self) -> Result<Option<StoredMessage>, StorageError> {
         let Scanned::Bad(BatchError::LegacyMagic(_)) = self.header()? else { return Ok(None) };
         let prefix = self.bytes(BATCH_PREFIX_BYTES)?;
@@ -88,9 +88,9 @@ impl<'a> BatchScanner<'a> {
         Ok(StoredMessage::parse(&self.bytes(size)?).ok().filter(|message| message.crc_is_valid))
     }
 
-    /// Moves to the batch that ends at `last_offset`, given by an index entry for the position, and returns its header.
-    /// If Kafka appends several batches in one write, the entry has the position of the first one and the offset of the
-    /// last one. `None` if the entry is wrong.
+    /// Advances from an index entry's position to the batch that ends at the entry's `last_offset`, and
+    /// returns its header, or `None` if the entry is wrong. That can be a later batch: if Kafka appends
+    /// several batches in one write, the entry has the position of the first and the offset of the last.
     pub(crate) fn seek_indexed(&mut self, last_offset: Offset) -> Result<Option<BatchHeader>, StorageError> {
         while let Scanned::Batch(header) = self.header()? {
             if header.last_offset() >= last_offset {
@@ -110,7 +110,7 @@ impl<'a> BatchScanner<'a> {
         self.position += header.size_in_bytes() as u64;
     }
 
-    /// `length` bytes from the position; fewer only if the file has become shorter.
+    /// Reads `length` bytes at the current position. Returns fewer only if the file has become shorter.
     fn bytes(&mut self, length: usize) -> Result<Bytes, StorageError> {
         let start = self.position - self.block_start;
         if start + length as u64 > self.block.len() as u64 {
@@ -131,10 +131,10 @@ impl<'a> BatchScanner<'a> {
 
 #[derive(Debug)]
 pub(crate) struct WalkEnd {
-    /// The end of the valid batches. Lies before batches that were already visited if a later one
-    /// proves those wrong.
+    /// The file position where the valid batches end. It can precede batches that were already visited, if a
+    /// later batch shows that they are invalid.
     pub(crate) position: u64,
-    /// What is wrong at that position, unless the file ends there.
+    /// The error found at `position`, if any.
     pub(crate) problem: Option<BatchError>,
 }
 
@@ -149,9 +149,10 @@ pub(crate) enum CheckDepth {
 /// What is known in advance about the batches to check.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct KnownBounds<'a> {
-    /// Where the first batch begins, unless it was compacted away. `None` disables this check.
+    /// The expected base offset of the first batch, unless compaction has removed that batch. `None` disables
+    /// this check.
     pub(crate) first_offset: Option<Offset>,
-    /// The highest possible end of the last batch.
+    /// The upper bound for the end offset of the last batch.
     pub(crate) end: Offset,
     /// Whether `end` is certain. If not, batches may end later where there are signs of compaction.
     pub(crate) end_is_certain: bool,
@@ -199,7 +200,7 @@ struct OrderCheck<'a> {
     shows_compaction: bool,
 }
 
-/// An invalid batch, by its position.
+/// The file position of an invalid batch, and the reason why it is invalid.
 type InvalidBatch = (u64, BatchError);
 
 impl<'a> OrderCheck<'a> {
@@ -215,8 +216,7 @@ impl<'a> OrderCheck<'a> {
         }
     }
 
-    /// Checks the next batch. Returns the first one known to be invalid, which can be an earlier
-    /// one.
+    /// Checks the next batch. The error identifies the first batch known to be invalid, which can be an earlier batch.
     fn check(&mut self, position: u64, header: &BatchHeader) -> Result<(), InvalidBatch> {
         let base_offset = header.base_offset;
         if self.expected.is_some_and(|expected| base_offset < expected) {
@@ -249,15 +249,16 @@ impl<'a> OrderCheck<'a> {
         Ok(())
     }
 
-    /// The first batch of the current epoch, if it is invalid: a lower epoch follows, and the checkpoint file does not
-    /// have the current epoch.
+    /// Returns the first batch of the current epoch, if it is invalid: a lower epoch follows, and the
+    /// checkpoint file does not have the current epoch.
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));
         (!is_known).then(|| (suspect, inconsistent_batch(offset, EPOCH_TOO_HIGH)))
     }
 
-    /// Checks whether the batches may end here, at `problem` or at the end of the file.
+    /// Runs the final checks when a scan stops at `position`, and returns where the valid batches end.
+    /// `problem` is the error that stopped the scan, if any.
     fn end(&self, position: u64, problem: Option<BatchError>) -> WalkEnd {
         let too_high = self.expected.is_some_and(|expected| expected > self.known.end);
         match self.after_gap {
@@ -270,8 +271,8 @@ impl<'a> OrderCheck<'a> {
         if let Some((suspect, problem)) = self.epoch_too_high().filter(|_| next_is_lower) {
             return WalkEnd { position: suspect, problem: Some(problem) };
         }
-        // The checkpoint file has each epoch before any batch of it is written. If more than one
-        // batch contradicts the file, the file is wrong.
+        // An epoch is checkpointed before any of its batches is written, so a single batch that contradicts
+        // the checkpoint file is corrupt. If several batches contradict the file, the file is wrong.
         match self.unknown_epoch {
             Some((suspect, offset)) if self.unknown_epochs == 1 && !self.known.end_is_certain => {
                 WalkEnd { position: suspect, problem: Some(inconsistent_batch(offset, EPOCH_UNKNOWN)) }

@@ -50,7 +50,7 @@ impl LogStorage {
         self.fs.reserve_files(&self.directory).context("open", &self.directory)
     }
 
-    /// Wraps a file for reading: restricted to memory within `without_waiting`.
+    /// Wraps a file in a reader. Within `without_waiting`, the reader returns only data that is already in memory.
     pub(crate) fn reader(&self, file: Arc<dyn File>) -> FileReader {
         FileReader { file, missing: self.missing.clone() }
     }

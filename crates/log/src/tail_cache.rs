@@ -13,7 +13,7 @@ const NEWEST_TRIED: usize = 8;
 const OVERHEAD_BYTES: usize = 112;
 /// Consecutive small appends share a slab of up to this size, which saves two allocations for each.
 const MAX_SLAB_BYTES: usize = 32 << 10;
-/// A slab is at most this fraction of the cached bytes, so that a quiet log reserves no memory.
+/// A slab is no larger than the cached bytes divided by this, so that a log with little traffic reserves no memory.
 const SLABS_PER_CACHE: usize = 8;
 /// A slab has space for at least this many appends, so that little is wasted at its end.
 const APPENDS_PER_SLAB: usize = 8;
@@ -70,8 +70,8 @@ impl TailCache {
         self.budget = Some(budget);
     }
 
-    /// The bytes of the next append in a buffer that the cache can keep. The cache counts only their
-    /// length, so a small batch must not keep its whole request or frame in memory.
+    /// Returns `bytes` in a buffer that the cache can keep, copying them if necessary. The cache accounts
+    /// only for their length, so a small batch must not keep its whole request or frame in memory.
     pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
         let length = bytes.len();
         let slab_bytes = (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES);
@@ -113,7 +113,7 @@ impl TailCache {
         self.appends.push_back(CachedAppend { base_offset, next_offset, bytes });
     }
 
-    /// The cached appends from the one that contains `from` on. `None` if `from` is not cached.
+    /// Returns the cached appends from the one that contains `from` on. `None` if `from` is not cached.
     pub(crate) fn appends_from(&self, from: Offset) -> Option<impl Iterator<Item = (Offset, Offset, &Bytes)>> {
         if self.appends.back()?.next_offset <= from {
             return None;

@@ -1,5 +1,5 @@
-//! Decides as Kafka's StandardAuthorizer does. The ACLs are in the image, which all nodes share;
-//! the settings are a node's own.
+//! Authorizes requests as Kafka's StandardAuthorizer does. The ACLs come from the metadata image,
+//! which all nodes share. The settings are configured per node.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -151,8 +151,8 @@ impl Authorizer {
         })
     }
 
-    /// Whether this change of the ACLs takes ClusterAction from nodes that do not authenticate. The addresses
-    /// from which they connect are not known, so they need it from every host.
+    /// Whether this ACL change would revoke ClusterAction from nodes that connect as
+    /// `User:ANONYMOUS`. Their addresses are unknown, so they need the permission from every host.
     pub fn would_lock_out_nodes(&self, before: &MetadataImage, after: &MetadataImage) -> bool {
         let caller = Caller::of(Principal::anonymous());
         let Some((standard, asked)) = self.asked(&caller, Operation::ClusterAction) else { return false };
@@ -173,7 +173,7 @@ impl Authorizer {
         self.asked(caller, operation).is_none_or(|(standard, asked)| standard.judge(image, asked, resource).is_ok())
     }
 
-    /// The authorizer and the check to evaluate; `None` if the caller may do everything.
+    /// Returns the authorizer and the access request to evaluate, or `None` if the caller needs no authorization.
     fn asked<'a>(&'a self, caller: &'a Caller, operation: Operation) -> Option<(&'a Standard, AccessRequest<'a>)> {
         let standard = self.0.as_deref()?;
         match &caller.principal {

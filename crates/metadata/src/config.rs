@@ -41,7 +41,7 @@ impl ConfigResourceType {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
     pub resource_type: ConfigResourceType,
-    /// Empty for the settings of all brokers.
+    /// The resource's name. It is empty for the cluster-wide broker defaults.
     pub name: Arc<str>,
 }
 

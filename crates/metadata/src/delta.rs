@@ -18,21 +18,20 @@ pub struct MetadataDelta {
     pub configs: Vec<ConfigResource>,
     /// Partitions whose remote log was added, changed or removed.
     pub remote_logs: Vec<TopicIdPartition>,
-    /// Topics that entered or left the deleted topics, or changed there.
+    /// Topics whose entries in the image's `deleted_topics` were added, changed or removed.
     pub deleted_topics: Vec<TopicId>,
     /// Topics whose mirror state changed.
     pub mirrors: Vec<TopicId>,
 }
 
-/// The change of one partition.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartitionDelta {
     pub at: TopicIdPartition,
     /// The topic's name, also if the topic was deleted.
     pub topic: Arc<str>,
-    /// `None` if the partition is new.
+    /// The partition's previous state, or `None` if it is new.
     pub before: Option<Arc<PartitionImage>>,
-    /// `None` if the partition was deleted.
+    /// The partition's new state, or `None` if it was deleted.
     pub after: Option<Arc<PartitionImage>>,
 }
 

@@ -3,9 +3,9 @@ use crate::MetadataRecord;
 /// An entry of the metadata log: records that take effect together.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetadataEntry {
-    /// The version of the image on which the records were decided. The entry takes effect only on
-    /// that version; on any other it is stale and changes nothing. The exception is an entry with a
-    /// single `Activate` record, which takes effect on every version.
+    /// The image version from which the controller computed the records. On any other version the
+    /// entry is stale and changes nothing. The exception is an entry with a single `Activate`
+    /// record, which applies to every version.
     pub base_version: u64,
     pub records: Vec<MetadataRecord>,
 }
@@ -15,6 +15,6 @@ pub struct MetadataEntry {
 pub enum EntryOutcome {
     /// The records took effect, and the image's version rose by one.
     Applied,
-    /// The entry was decided on another version of the image, so it changed nothing.
+    /// The entry's `base_version` did not match the image, so the entry changed nothing.
     Stale,
 }

@@ -15,8 +15,8 @@ pub const METADATA_VERSION: &str = "metadata.version";
 /// separate from `metadata.version`, whose levels Kafka defines and its tools print by name.
 pub const RAFTSMAN_METADATA_VERSION: &str = "raftsman.metadata.version";
 
-/// The feature of quorums whose voters can change (KIP-853), at level 1. Here they always can, but
-/// Kafka's tool finalizes the level with `--release-version`.
+/// In Kafka, level 1 of this feature enables dynamic quorums (KIP-853). Raftsman's voters can always change, but the
+/// feature exists because Kafka's tool finalizes it with `--release-version`.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
 /// The feature of eligible leader replicas (KIP-966).
@@ -26,15 +26,15 @@ pub const ELIGIBLE_LEADER_REPLICAS_VERSION: &str = "eligible.leader.replicas.ver
 /// add partitions by producing to them (KIP-890).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
-/// The feature of consumer groups (KIP-848), at level 1.
+/// Level 1 of this feature enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 
-/// The feature of share groups (KIP-932), at level 1. Kafka has dead-letter topics (KIP-1191) from level 2
-/// on, but new clusters of `4.3-IV0` cannot have that level: `--release-version 4.3` would be rejected as a
-/// downgrade. So here level 1 is enough.
+/// Level 1 of this feature enables share groups (KIP-932) and, unlike in Kafka, dead-letter topics
+/// (KIP-1191). Kafka requires level 2 for those. New clusters cannot start at level 2, because
+/// `--release-version 4.3` would then be rejected as a downgrade.
 pub const SHARE_VERSION: &str = "share.version";
 
-/// The feature of streams groups (KIP-1071), at level 1.
+/// Level 1 of this feature enables streams groups (KIP-1071).
 pub const STREAMS_VERSION: &str = "streams.version";
 
 /// The supported features, each with its lowest and highest level. `metadata.version` 30 is Kafka's
@@ -62,7 +62,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (RAFTSMAN_METADATA_VERSION, 4),
 ];
 
-/// [`SUPPORTED`] as a node registers it.
+/// Returns [`SUPPORTED`] in the form that a node's registration uses.
 pub fn supported() -> Vec<FeatureRange> {
     SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect()
 }
@@ -112,50 +112,52 @@ pub fn serves_streams_groups(image: &MetadataImage) -> bool {
         && brokers_without(image, STREAMS_VERSION).is_empty()
 }
 
-/// Whether the metadata may have remote logs and deleted topics.
+/// Whether the finalized feature level allows remote logs and deleted topics in the metadata.
 pub fn has_remote_logs(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 2
 }
 
-/// Whether the metadata may have the generations of log directories.
+/// Whether the finalized feature level allows log directory generations in the metadata.
 pub fn has_generations(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }
 
-/// Whether the metadata may have demoted brokers.
+/// Whether the finalized feature level allows demoted brokers in the metadata.
 pub fn has_demotions(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }
 
-/// Whether a broker's version reports its logs of partitions without a leader. It does so at every finalized level.
+/// Whether a broker is new enough to report its logs of leaderless partitions to the controller.
+/// This does not depend on the finalized feature level.
 pub fn reports_logs(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 4
 }
 
-/// Checks that the metadata may have cluster links.
+/// Checks that the finalized feature level allows cluster links.
 ///
 /// # Errors
-/// The message for the user.
+/// A message that tells the user how to upgrade.
 pub fn check_links(image: &MetadataImage) -> Result<(), &'static str> {
     let message = "This cluster does not support cluster links yet. Upgrade all nodes, then run: kafka-features \
                    --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=3";
     if image.feature_level(RAFTSMAN_METADATA_VERSION) >= 3 { Ok(()) } else { Err(message) }
 }
 
-/// Checks that a link may have exclusions.
+/// Checks that the finalized feature level allows a cluster link to exclude topics or groups.
 ///
 /// # Errors
-/// The message for a user who asks for an exclusion.
+/// A message that tells the user how to upgrade.
 pub fn check_link_exclusions(image: &MetadataImage) -> Result<(), &'static str> {
     let message = "Links in this cluster cannot exclude topics or groups yet. Upgrade all nodes, then run: \
                    kafka-features --bootstrap-server HOST:PORT upgrade --feature raftsman.metadata.version=4";
     if has_link_accounts(image) { Ok(()) } else { Err(message) }
 }
 
-/// Checks that a link may use `what`: a rewind, a start position, or credentials that are not in clear text.
+/// Checks that the finalized feature level allows the cluster link option `what`: a rewind, a start
+/// position, or credentials that are not in clear text.
 ///
 /// # Errors
-/// The message for a user who asks for the option.
+/// A message that tells the user how to upgrade.
 pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String> {
     if has_link_accounts(image) {
         return Ok(());
@@ -166,7 +168,8 @@ pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String
     ))
 }
 
-/// Whether the metadata may have a link's exclusions, promotion IDs and deleted topics.
+/// Whether the finalized feature level allows a cluster link's exclusions, promotion IDs and
+/// deleted topics in the metadata.
 pub fn has_link_accounts(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }

@@ -1,9 +1,8 @@
-//! The cluster's metadata: the records that change it, the image that results from replaying them,
-//! and the delta between two images.
+//! The cluster's metadata: the records that change it, the image that results from replaying them, and the delta
+//! between two images.
 //!
-//! The crate does no I/O. Controllers decide which records to write, and every node replays them.
-//! This crate is the only one that brokers and controllers share for it. `replay` never decides
-//! anything and never fails.
+//! The crate does no I/O. Controllers decide which records to write, and every node replays them. Brokers and
+//! controllers share their metadata code through this crate alone. `replay` never decides anything and never fails.
 
 mod acl;
 mod authorizer;
@@ -42,7 +41,7 @@ pub use link_state::{CopyFailure, LinkAction, LinkState, NoteKind};
 pub use log_report::{LogReport, LogSummary};
 pub use name_pattern::NamePattern;
 pub use quota::{QuotaEntity, QuotaKind, QuotaName};
-/// Part of partitions and registrations, besides being the type of a setting.
+/// `Durability` is re-exported because partitions and broker registrations contain it.
 pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;

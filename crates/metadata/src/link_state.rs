@@ -163,7 +163,7 @@ impl LinkState {
 }
 
 impl CopyFailure {
-    /// The cause and the remedy.
+    /// Returns a message for the operator that explains why copying stopped and how to recover.
     pub fn explain(self, link: &str, topic: &str) -> String {
         let command = |action: &str| format!("`raftsman link {action} {link} --topic {topic}`");
         let keep = format!("To keep this copy and make it writable, run {}.", command("failover"));

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
-/// A broker's log of a partition that has no leader. The log cannot grow during that leader epoch.
+/// A broker's report of its local log for a leaderless partition. The log cannot grow during `leader_epoch`, so the
+/// report stays valid until the epoch changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogReport {
     pub at: TopicIdPartition,
     pub leader_epoch: LeaderEpoch,
-    /// `None` if the broker has no usable replica.
+    /// A summary of the broker's log, or `None` if the broker has no usable replica.
     pub log: Option<Arc<LogSummary>>,
 }
 
@@ -33,16 +34,19 @@ impl LogSummary {
         (self.epochs.first().map_or(LeaderEpoch::NONE, |(epoch, _)| *epoch), self.end)
     }
 
-    /// Whether this log has the last record of the other log, and therefore all earlier ones, and is longer.
+    /// Whether `other` is a strict prefix of this log. It is enough to check that this log is longer and contains the
+    /// last record of `other`.
     pub fn extends(&self, other: &LogSummary) -> bool {
         let (last_epoch, other_end) = other.position();
         let has_last_record = self.epochs.iter().any(|(epoch, end)| *epoch == last_epoch && *end >= other_end);
         self.end > other_end && (has_last_record || other_end == 0)
     }
 
-    /// Whether this log has committed records that the other log lacks. Records from before an unclean
-    /// election are no proof, because the election has discarded them. A log without epochs is judged
-    /// by its high watermark alone, because all its records are deleted.
+    /// Whether this log has committed records that `other` lacks.
+    ///
+    /// This log's high watermark must be above the end of `other`. This log must also have the greater position,
+    /// because otherwise an unclean election has discarded its extra records. If all of this log's records are deleted,
+    /// it has no epochs, and only the high watermark is compared.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
         self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }

@@ -96,7 +96,7 @@ impl<'a> Translator<'a> {
         if depth == 0 { Ok(out) } else { Err("missing closing )") }
     }
 
-    /// Skips this text if it comes next.
+    /// Consumes `text` if the remaining input starts with it. Returns whether it did.
     fn take(&mut self, text: &str) -> bool {
         let rest = self.rest.strip_prefix(text);
         self.rest = rest.unwrap_or(self.rest);
@@ -115,7 +115,8 @@ impl<'a> Translator<'a> {
         self.take_while(1, |_| true).chars().next()
     }
 
-    /// A repetition operator, if one comes next. A `{` that does not start one is a literal.
+    /// Consumes and returns a repetition operator, if one comes next. A `{` that does not start a repetition is a
+    /// literal.
     fn repetition(&mut self) -> Result<Option<&'a str>, &'static str> {
         let start = self.rest;
         if self.take("{") {
@@ -158,7 +159,7 @@ impl<'a> Translator<'a> {
         if flags.ends_with('-') || off.contains('-') {
             return Err(UNSUPPORTED);
         }
-        // RE2 allows a flag more than once.
+        // RE2 allows a flag to be repeated but the `regex` crate does not, so emit each flag once.
         let set: String = "imsU".chars().filter(|flag| on.contains(*flag) && !off.contains(*flag)).collect();
         let unset: String = "imsU".chars().filter(|flag| off.contains(*flag)).collect();
         let flags = if unset.is_empty() { set } else { format!("{set}-{unset}") };
@@ -209,7 +210,7 @@ impl<'a> Translator<'a> {
         Ok(format!("[{negation}{items}]"))
     }
 
-    /// A class of Perl or Unicode, if one comes next.
+    /// Consumes and translates a Perl class such as `\d` or a Unicode class such as `\pL`, if one comes next.
     fn named_class(&mut self) -> Result<Option<String>, &'static str> {
         let perl = [(r"\d", r"\D", "0-9"), (r"\s", r"\S", r"\t\n\f\r\x20"), (r"\w", r"\W", "0-9A-Za-z_")];
         for (name, opposite, items) in perl {
@@ -242,7 +243,7 @@ impl<'a> Translator<'a> {
         Ok(Some(if self.is_ascii { format!("[{class}&&[:ascii:]]") } else { class }))
     }
 
-    /// One character, plain or escaped.
+    /// Consumes and returns one literal or escaped character.
     fn character(&mut self) -> Result<char, &'static str> {
         let is_escaped = self.take(r"\");
         let number = |digits: &str, radix| u32::from_str_radix(digits, radix).ok().and_then(char::from_u32);

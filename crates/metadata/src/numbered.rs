@@ -15,7 +15,7 @@ macro_rules! numbered {
                 self as i8
             }
 
-            /// `None` for unknown numbers, and for those that only filters may have.
+            /// Returns the variant with this code, or `None` if the code is unknown or is only valid in filters.
             pub fn from_code(code: i8) -> Option<$type> {
                 $type::VALUES.iter().copied().find(|value| value.code() == code)
             }

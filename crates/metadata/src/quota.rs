@@ -51,9 +51,9 @@ pub enum QuotaName {
 /// The clients to which a quota applies.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QuotaEntity {
-    /// At least one of the fields is set.
+    /// A user, a client ID, or a combination of both. At least one of the fields is set.
     Client { user: Option<QuotaName>, client_id: Option<QuotaName> },
-    /// `None` is the default for all addresses.
+    /// A client IP address. `None` stands for the default quota of all addresses.
     Address(Option<IpAddr>),
 }
 
@@ -65,7 +65,7 @@ impl QuotaEntity {
     /// Parses Kafka's (entity type, name) pairs. A name of `None` means the default entity.
     ///
     /// # Errors
-    /// The message for INVALID_REQUEST.
+    /// The pairs do not form a valid entity. The error is the message for an INVALID_REQUEST response.
     pub fn from_parts<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Result<QuotaEntity, String> {
         let mut user = None;
         let mut client_id = None;
@@ -125,7 +125,7 @@ impl QuotaEntity {
     }
 }
 
-/// Names are quoted and escaped, for the log.
+/// Formats the entity for log messages, with names quoted and escaped.
 impl fmt::Display for QuotaEntity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts = self.parts().into_iter().map(|(entity_type, name)| match name {

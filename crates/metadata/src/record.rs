@@ -122,8 +122,8 @@ pub enum MetadataRecord {
         topic_id: TopicId,
         partitions: i32,
     },
-    /// The objects under a deleted topic's prefix in object storage have to be deleted, or have been if
-    /// `deleted_at` is `None`.
+    /// Marks a deleted topic's prefix in object storage for cleanup. If `deleted_at` is `None`, the cleanup is complete
+    /// and the mark is removed.
     SetAbandonedFolder {
         topic_id: TopicId,
         deleted_at: Option<WallTime>,
@@ -138,7 +138,8 @@ pub enum MetadataRecord {
         topic_id: TopicId,
         mirror: Arc<Mirror>,
     },
-    /// A topic that a link made writable was deleted, or is to be copied again if `mirror` is `None`.
+    /// Records that a former mirror topic was deleted, so that its link does not copy it again. If `mirror` is `None`,
+    /// the entry is removed and the link may copy the topic again.
     SetDeletedMirror {
         link_id: Uuid,
         topic: Arc<str>,
@@ -189,7 +190,7 @@ pub enum MetadataRecord {
 pub struct PartitionChange {
     pub topic_id: TopicId,
     pub partition: i32,
-    /// `Some(None)` leaves the partition without a leader.
+    /// The new leader. `Some(None)` leaves the partition without a leader.
     pub leader: Option<Option<BrokerId>>,
     /// Whether the leader epoch rises by one. It does with every new leader, and when the same
     /// leader has to start a new term.

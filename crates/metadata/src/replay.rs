@@ -131,7 +131,8 @@ impl MetadataImage {
         Ok(())
     }
 
-    /// Checks that the level which a record needs is finalized, so that every node can read it.
+    /// Checks that the `raftsman.metadata.version` level that `record` needs is finalized, so that every node can read
+    /// the record.
     ///
     /// # Errors
     /// The level is not finalized. The record must not be written.

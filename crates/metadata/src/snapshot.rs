@@ -110,8 +110,8 @@ impl MetadataImage {
         links.chain(mirrors).chain(deleted).collect()
     }
 
-    /// Creates and deletes each deleted topic in turn. That has to precede the live topics, which may
-    /// have the same names.
+    /// Returns snapshot records that create and then delete each deleted topic. These records must precede those of the
+    /// live topics, which may have the same names.
     fn records_of_deleted_topics(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let kept = self.deleted_topics.values().flat_map(|deleted| {
             let topic_id = deleted.topic.id;

@@ -40,7 +40,8 @@ impl Suspensions {
         self.0.entry(id).or_insert_with(|| Some(Suspension { cause, message: message.into() }));
     }
 
-    /// Confirms all suspensions, and those that may yet be raised with one of these IDs.
+    /// Confirms all known suspensions. Also confirms `further_ids` in advance, so that a suspension raised later with
+    /// one of those IDs has no effect.
     pub fn confirm_all(&mut self, further_ids: impl IntoIterator<Item = u64>) {
         self.0.values_mut().for_each(|suspension| *suspension = None);
         self.0.extend(further_ids.into_iter().map(|id| (id, None)));

@@ -41,11 +41,11 @@ pub struct RestoredPartition {
 }
 
 impl TopicSource {
-    /// The resource type with which DescribeConfigs lists the deleted topics. Kafka's types are
-    /// powers of two.
+    /// The resource type with which DescribeConfigs lists the deleted topics. It does not collide with Kafka's resource
+    /// types, which are powers of two.
     pub const DELETED_TOPICS_RESOURCE_TYPE: i8 = 100;
 
-    /// Whether an entry among a new topic's settings belongs to its source.
+    /// Whether a config key in a CreateTopics request describes the topic's source rather than a topic setting.
     pub fn is_key(key: &str) -> bool {
         key.starts_with(PREFIX)
     }
@@ -64,10 +64,10 @@ impl TopicSource {
         }
     }
 
-    /// Reads the source from a new topic's settings. `None` if the topic begins empty.
+    /// Parses the source from a new topic's settings. Returns `None` if they name no source.
     ///
     /// # Errors
-    /// The entries are not those of [`TopicSource::to_entries`].
+    /// The entries are not in the format that [`TopicSource::to_entries`] produces.
     pub fn from_entries<'a>(entries: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Option<TopicSource>, String> {
         let own: BTreeMap<&str, &str> =
             entries.filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value))).collect();

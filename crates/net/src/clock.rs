@@ -12,7 +12,7 @@ pub(crate) fn wall_time() -> WallTime {
     SystemTime::now().into()
 }
 
-/// Returns zero if `time` is in the past.
+/// Returns the duration until `time`, or zero if `time` is in the past.
 pub(crate) fn time_until(time: WallTime) -> Duration {
     Duration::from_millis(time.0.saturating_sub(wall_time().0).try_into().unwrap_or(0))
 }

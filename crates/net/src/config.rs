@@ -9,15 +9,15 @@ pub struct NetworkConfig {
     pub num_network_threads: usize,
     /// `socket.request.max.bytes`: the maximum size of a request frame.
     pub socket_request_max_bytes: usize,
-    /// `queued.max.request.bytes`, but limited by default: the bytes that all requests being
-    /// received or handled may use together. Responses have [their own budget](crate::ResponseBudget).
+    /// `queued.max.request.bytes`: the total memory for requests that are being received or handled. Unlike in Kafka,
+    /// it is limited by default. Responses have [their own budget](crate::ResponseBudget).
     pub queued_max_bytes: usize,
-    /// Requests of one connection that may wait for completion at the same time.
+    /// The maximum number of incomplete requests per connection.
     pub max_in_flight_requests: usize,
     /// `max.connections`, for all listeners together. When it is reached, clients wait in the
     /// socket's queue. Other brokers can still connect to the inter-broker listener.
     pub max_connections: usize,
-    /// Connections that only brokers may open at the inter-broker listener, beyond
+    /// The number of connections on the inter-broker listener that are reserved for brokers, in addition to
     /// `max_connections`.
     pub reserved_for_brokers: usize,
     /// `max.connections.per.ip`. Further connections are closed. The default is half of
@@ -37,8 +37,8 @@ pub struct NetworkConfig {
     pub first_request_timeout: Duration,
     /// The maximum number of connections per broker listener that have not completed TLS and authentication.
     pub max_pending_authentications: usize,
-    /// Time for each 512 KiB of a frame. While the byte budget is used up, a sender has ten seconds
-    /// and must send a mebibyte per second, so that slow senders do not hold the budget.
+    /// The timeout for receiving each 512 KiB of a frame. While the request memory budget is exhausted, a sender
+    /// instead gets a third of this time plus one second per MiB received, so that slow senders do not hold the budget.
     pub frame_timeout: Duration,
 }
 

@@ -60,7 +60,7 @@ impl From<Frame> for Reply {
     }
 }
 
-/// Carries out a request.
+/// A future that handles a request and yields its reply.
 pub type ResponseFuture = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>>>>;
 
 /// A request that has been dispatched but not started. Its future does nothing before the first poll.
@@ -112,9 +112,9 @@ pub trait Dispatcher: Send + Sync {
 
 /// Turns the frames of one connection into requests, and holds the state of that connection.
 pub trait ConnectionDispatcher: Send {
-    /// Reads the header of a frame (without its length) and prepares the request. `caller` is its
-    /// sender, without a client id. This must change nothing but the connection: a panic here ends
-    /// only the connection.
+    /// Parses the header of a frame, given without its length prefix, and prepares the request. `caller` is the sender,
+    /// with no client ID set yet. Implementations must change only this connection's state, because a panic here closes
+    /// the connection but does not stop the process.
     ///
     /// # Errors
     /// [`CloseReason`] if the frame is not a request that this broker serves.
@@ -128,8 +128,8 @@ pub trait ConnectionDispatcher: Send {
         self.dispatch(frame, caller)
     }
 
-    /// Whether the next request may be read before earlier requests are complete. False if one of them is likely to
-    /// mute the connection, because later requests would run too early or wait in memory.
+    /// Whether the next request may be read before earlier requests are complete. Returns false if an earlier request
+    /// is likely to be throttled, because later requests would then run too early or wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
     }

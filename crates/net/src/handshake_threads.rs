@@ -13,15 +13,16 @@ use crate::runtime::multi_thread;
 const MAX_THREADS: usize = 8;
 /// The maximum sleep after a handshake step. A step that took longer was waiting for a CPU rather than using it.
 const MAX_REST: Duration = Duration::from_millis(2);
-/// When the processors are busy, a thread with this niceness gets a third of the time of another.
+/// The niceness of the listeners' handshake threads. When the CPUs are busy, such a thread gets a third of the CPU time
+/// of a normal thread.
 const LISTENERS_NICENESS: i32 = 5;
 
 /// Runs TLS handshakes and password checks for the HTTP listeners. Kafka listeners have separate threads, so that a
 /// health probe does not wait behind thousands of clients.
 pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
 
-/// Threads for handshakes, each of which takes about a millisecond of CPU time that must not delay requests or Raft
-/// votes. There is one thread per two CPUs, busy at most half of the time. The threads start on first use.
+/// A thread pool for handshakes. A handshake takes about a millisecond of CPU time, which must not delay requests or
+/// Raft votes. There is one thread per two CPUs, busy at most half of the time. The threads start on first use.
 pub(crate) struct HandshakeThreads {
     runtime: Mutex<Option<Runtime>>,
     niceness: i32,
@@ -32,7 +33,7 @@ impl HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: 0 }
     }
 
-    /// Untrusted clients decide how much work these threads have, so they run at a lower priority.
+    /// Creates a pool for incoming handshakes. It runs at a lower priority, because untrusted clients control its load.
     pub(crate) const fn for_listeners() -> HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: LISTENERS_NICENESS }
     }
@@ -52,7 +53,7 @@ impl HandshakeThreads {
     pub(crate) async fn catch_up(&self) {
         let started = self.runtime.lock().as_ref().map(|runtime| runtime.spawn(async {}));
         if let Some(turn) = started {
-            // If the threads have ended, nothing waits for them.
+            // An error means that the threads have ended, so no queued work is left to wait for.
             let _ = turn.await;
         }
     }
@@ -82,9 +83,9 @@ impl HandshakeThreads {
     }
 }
 
-/// Lets the thread sleep after each step of `work` for as long as the step took, if more work
-/// follows. A thread that never sleeps keeps its processor for milliseconds, whatever its priority,
-/// and a request that is woken there has to wait.
+/// Runs `work`, and makes the thread sleep after each poll for as long as the poll took, if more work follows. A thread
+/// that never sleeps keeps its CPU for milliseconds whatever its priority, which delays any request thread that wakes
+/// on that CPU.
 async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     thread_local!(static RESTS_UNTIL: Cell<Instant> = Cell::new(Instant::now()));
     let mut work = pin!(work);
@@ -101,7 +102,7 @@ async fn with_rests<T>(work: impl Future<Output = T>) -> T {
 
 impl Drop for HandshakeThreads {
     fn drop(&mut self) {
-        // An ordinary drop blocks, which is not allowed in a task.
+        // Dropping a runtime blocks, which is not allowed in a task, so shut it down in the background.
         if let Some(runtime) = self.runtime.get_mut().take() {
             runtime.shutdown_background();
         }

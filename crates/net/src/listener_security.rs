@@ -15,11 +15,13 @@ pub struct ListenerSecurity {
     pub sasl: Option<Arc<SaslServer>>,
     /// A weaker protocol that is also accepted while a running cluster is being secured.
     pub previous: Option<PreviousProtocol>,
-    /// The principal of clients that would be anonymous.
+    /// The principal to use instead of the anonymous one for clients that do not authenticate.
     pub principal: Option<Principal>,
-    /// Authentication waits until this is true, so that no user is rejected because of stale metadata.
+    /// Whether the node has loaded the current users. Authentication waits until this is true, so that no user is
+    /// rejected because of stale metadata.
     pub knows_users: Option<watch::Receiver<bool>>,
-    /// Set on a controller's listener, whose connections cannot wait for the metadata.
+    /// Allows authentication against stored credentials during startup. Set only on a controller's listener, whose
+    /// connections cannot wait for current metadata.
     pub provisional: Option<ProvisionalAuth>,
 }
 
@@ -27,7 +29,7 @@ pub struct ListenerSecurity {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PreviousProtocol {
     Plaintext,
-    /// Valid only on a SASL_SSL listener.
+    /// SASL without TLS. Valid only on a SASL_SSL listener.
     SaslPlaintext,
 }
 

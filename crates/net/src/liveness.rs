@@ -20,16 +20,17 @@ use tokio::time::{Instant, Sleep, sleep_until};
 pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The ping timeout that HTTP/2 libraries require. [`Liveness`] detects a dead peer much earlier.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
-/// The longest time without a write while bytes arrive. It exceeds the default interval of broker
-/// heartbeats, which get a response anyway.
+/// While bytes keep arriving, a [`RECEIPT`] frame is sent if nothing was written for this long. The interval exceeds
+/// the default broker heartbeat interval, because heartbeats get a response anyway.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
-/// An empty frame of an unassigned type, which every peer ignores (RFC 9113, section 5.5).
+/// The frame that shows a sending peer that this process is alive. It is empty and has an unassigned type, which every
+/// HTTP/2 implementation ignores (RFC 9113, section 5.5).
 const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
-/// The most bytes that are read before HTTP/2 asks for them.
+/// The maximum number of bytes that are buffered before the HTTP/2 library reads them.
 const MAX_READ_AHEAD: usize = 1 << 20;
 
-/// The longest ping interval for a connection with this silence limit. Each ping wakes both nodes, so
-/// a connection with a long limit sends it only two seconds before that limit.
+/// Returns the ping interval for a connection that fails after `silence_limit` without incoming bytes. Each ping wakes
+/// both nodes, so with a long limit the ping is sent only two seconds before the limit expires.
 pub fn ping_interval(silence_limit: Duration) -> Duration {
     silence_limit.saturating_sub(Duration::from_secs(2)).max(PING_INTERVAL)
 }
@@ -49,12 +50,13 @@ pub struct Liveness<S> {
     /// that a pause of this process does not count as the peer's silence.
     awaits_response: bool,
     read_ahead: BytesMut,
-    /// The part of a receipt that is not written yet.
+    /// The unwritten remainder of a [`RECEIPT`] frame.
     receipt: &'static [u8],
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
-    /// `silence_limit` includes the [`ping_interval`].
+    /// Wraps a socket that fails after `silence_limit` without incoming bytes. The limit includes the
+    /// [`ping_interval`].
     pub fn new(socket: S, silence_limit: Duration) -> Liveness<S> {
         let now = Instant::now();
         Liveness {
@@ -76,7 +78,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
     }
 
-    /// Returns the socket's result, or an error if it is pending and the peer is silent.
+    /// Returns `polled`, or an error if `polled` is pending and the peer has sent nothing for the silence limit.
     fn unless_silent<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if polled.is_ready() {
             return polled;

@@ -9,7 +9,7 @@ use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::Peer;
 use crate::log_rate::SharedLogLimiter;
 
-/// What the network threads count, by listener.
+/// The metrics of the network threads, by listener.
 #[derive(Debug)]
 pub struct NetworkMetrics {
     requests: Arc<ByteBudget>,
@@ -87,7 +87,7 @@ impl Drop for OpenConnection {
 pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
 
 impl OfPreviousProtocol {
-    /// Also logs the address, so that operators can find the clients that are not migrated yet.
+    /// Counts the connection and logs its address, so that operators can find the clients that are not migrated yet.
     pub(crate) fn count(metrics: &Arc<ListenerMetrics>, peer: &Peer) -> OfPreviousProtocol {
         static RATE: SharedLogLimiter = SharedLogLimiter::new(10);
         if RATE.admit().is_some() {

@@ -19,7 +19,7 @@ thread_local! {
     static CONTAINING: Cell<Option<&'static str>> = const { Cell::new(None) };
 }
 
-/// Contained work has panicked. The panic hook has logged where and why.
+/// The error for a panic that [`contain`] has caught. The panic hook has already logged the location and message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0} ended in a panic, which is a bug in Raftsman")]
 pub struct Panicked(&'static str);
@@ -30,7 +30,7 @@ impl From<Panicked> for CloseReason {
     }
 }
 
-/// Runs work that only reads. `what` names it in the log, as in "an HTTP request".
+/// Runs read-only work and catches its panics. `what` names the work in the log, as in "an HTTP request".
 ///
 /// # Errors
 /// The work panicked.
@@ -54,7 +54,7 @@ pub async fn contain_future<T>(what: &'static str, work: impl Future<Output = T>
     .await
 }
 
-/// The contained work that this thread is doing now, if any.
+/// Returns the name of the work that this thread is running inside [`contain`], if any.
 pub fn containing() -> Option<&'static str> {
     CONTAINING.get()
 }

@@ -1,6 +1,7 @@
 //! Linux-specific calls, with fallbacks for other systems.
 
-/// Only Linux has a niceness for each thread. Elsewhere the call would affect the whole process.
+/// Lowers the calling thread's priority on Linux. Does nothing on other systems, where the niceness would apply to the
+/// whole process.
 pub(crate) fn lower_priority(niceness: i32) {
     if cfg!(target_os = "linux")
         && let Err(error) = rustix::process::nice(niceness)

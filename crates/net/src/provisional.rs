@@ -9,13 +9,14 @@ use tokio::sync::watch;
 pub struct ProvisionalAuth(Arc<watch::Sender<Option<bool>>>);
 
 impl ProvisionalAuth {
-    /// Records that the current credentials are in use, and whether the stored ones are still valid.
+    /// Records that the controller has loaded the current credentials. `are_valid` says whether the stored credentials
+    /// that it used until now are still valid.
     pub fn resolve(&self, are_valid: bool) {
         self.0.send_replace(Some(are_valid));
     }
 
     pub async fn wait_until_resolved(&self) {
-        // `self` has the sender, so the channel stays open.
+        // The wait cannot fail, because `self` owns the sender.
         let _ = self.0.subscribe().wait_for(Option::is_some).await;
     }
 

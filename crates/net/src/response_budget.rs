@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use raftsman_types::Counter;
 use tokio::sync::{Mutex, Notify};
 
-/// Waiting for memory is better than sending a smaller response than this.
+/// The minimum memory granted to a response. If less is free, a fetch waits instead of sending a tiny response.
 const MIN_SHARE_BYTES: usize = 32 << 10;
 
 /// The memory that the responses of all connections may use together (`queued.max.response.bytes`).
@@ -79,9 +79,9 @@ impl ResponseBudget {
         !self.share_queue.is_empty() || !self.batch_queue.is_empty()
     }
 
-    /// The largest response while the others use `others` bytes. Large responses divide the first
-    /// half of the budget. The second half is for hundreds of small ones, so that a few clients that
-    /// never read cannot take it.
+    /// Returns how much one response may reserve while all other responses use `others` bytes. Large responses share
+    /// the first half of the budget. The second half is handed out in hundreds of small parts, so that a few clients
+    /// that never read cannot exhaust it.
     fn share(&self, others: usize) -> usize {
         let free = self.limit.saturating_sub(others);
         if free < MIN_SHARE_BYTES {
@@ -90,8 +90,8 @@ impl ResponseBudget {
         ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
-    /// Whether a response's first batch may be sent although it exceeds the share. A batch of any
-    /// size has to be sent eventually (KIP-74), so a quarter of the budget counts as enough.
+    /// Whether a response's first batch may be sent although it exceeds the response's share of the budget. A batch of
+    /// any size has to be sent eventually (KIP-74), so this check caps its size at a quarter of the budget.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
         self.fits_beyond_share(others, bytes.min(self.limit / 4))
     }
@@ -155,14 +155,14 @@ impl Reservation {
         fits
     }
 
-    /// Releases everything except the memory of the records that the response still has.
+    /// Shrinks the reservation to the `bytes` of records that remain in the response, and releases the rest.
     pub fn keep(&mut self, bytes: usize) {
         self.filled = self.filled.min(bytes);
         self.resize(self.filled);
     }
 
-    /// Waits in order of arrival until an empty response can make progress: until a share is
-    /// reserved, and at least the size of the last rejected read. Cancel safe.
+    /// Releases the reservation, and then waits in FIFO order until it can reserve a share of the budget that is at
+    /// least as large as the last read that did not fit. Cancel safe.
     pub async fn wait(&mut self) {
         self.keep(0);
         let budget = self.budget.clone();
@@ -183,7 +183,7 @@ impl Reservation {
         }
     }
 
-    /// Sets the size even if the budget has no space: for bytes that are already in memory.
+    /// Resizes the reservation even if that exceeds the budget. Use this for bytes that are already in memory.
     pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes > self.reserved {
             self.budget.used.fetch_add(bytes - self.reserved, SeqCst);
@@ -195,7 +195,8 @@ impl Reservation {
         self.reserved = bytes;
     }
 
-    /// Grows to the size that `allowed` returns for the bytes that all other responses use.
+    /// Grows the reservation to the size that `allowed` returns. `allowed` is given the bytes that all other responses
+    /// use.
     fn grow(&mut self, allowed: impl Fn(&ResponseBudget, usize) -> usize) {
         let budget = &*self.budget;
         let reserved = self.reserved;

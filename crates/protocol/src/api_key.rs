@@ -173,7 +173,7 @@ impl ApiKey {
     /// The version of the response header for this version of the body.
     pub fn response_header_version(self, version: i16) -> i16 {
         match self {
-            // A client that guessed too high a version must be able to read the refusal (KIP-511).
+            // A client that guessed too high a version must be able to read the rejection (KIP-511).
             ApiKey::ApiVersions => 0,
             _ => i16::from(self.is_flexible(version)),
         }

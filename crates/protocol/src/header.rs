@@ -16,7 +16,7 @@ pub struct RequestHeader {
 impl RequestHeader {
     fn header_version(&self) -> i16 {
         // An unknown API is read with header version 1, which nearly all APIs use. That is enough
-        // to refuse it by name.
+        // to reject it by name.
         ApiKey::from_code(self.api_key).map_or(1, |key| key.request_header_version(self.api_version))
     }
 

@@ -112,7 +112,7 @@ impl Reader {
         let mut value: u32 = 0;
         for shift in (0..35).step_by(7) {
             let [byte] = self.fixed::<1>()?;
-            // The fifth byte only has room for four bits.
+            // The fifth byte only has space for four bits.
             if shift == 28 && byte > 0x0f {
                 break;
             }

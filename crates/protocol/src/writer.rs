@@ -49,7 +49,7 @@ impl Writer {
     ///
     /// # Panics
     /// If 2 GiB or more were written, which the prefix cannot express. `encode_request` and
-    /// `encode_response` refuse such messages before.
+    /// `encode_response` reject such messages before.
     pub fn finish(mut self) -> Frame {
         let length = i32::try_from(self.len()).expect("a frame is shorter than 2 GiB");
         self.buffer[..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());

@@ -38,7 +38,7 @@ pub(crate) struct Meter {
     limit: f64,
     rate: SampledRate,
     bucket: TokenBucket,
-    /// From this time on a new meter would give the same answers.
+    /// From this time on a new meter would give the same results.
     pub matters_until: MonotonicTime,
     pub throttled: Throttled,
 }

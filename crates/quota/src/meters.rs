@@ -20,14 +20,14 @@ use crate::rate::Window;
 
 /// The limit of each [`Table`], besides meters of entities without a default.
 const MAX_METERS: usize = 10_000;
-/// How long an unused meter is kept for its metrics, while there is room.
+/// How long an unused meter is kept for its metrics, while there is space.
 const KEPT: Duration = Duration::from_secs(3600);
 /// The least time between two searches for unused meters in a full table, and in another.
 const SWEEP_WHEN_FULL: Duration = Duration::from_secs(1);
 const SWEEP: Duration = Duration::from_secs(60);
 /// The most meters that metrics show.
 const MAX_SHOWN: usize = 100;
-/// Stands for the names that found no room.
+/// Stands for the names for which there was no space.
 const OTHERS: &str = "<others>";
 /// One line per second, averaged over the default quota window.
 const LOG_LIMITER: LogLimiter = LogLimiter::new(11, Duration::from_secs(11));
@@ -39,7 +39,7 @@ pub struct Meters {
     log_lines: Mutex<LogLimiter>,
 }
 
-/// The meters of one kind. Client ids have their own table, so that invented ones leave room for
+/// The meters of one kind. Client ids have their own table, so that invented ones leave space for
 /// users.
 #[derive(Debug, Default)]
 struct Tables {

@@ -18,7 +18,7 @@ pub enum BatchError {
         /// The length field. It does not include the 12 bytes up to its end.
         length: i32,
     },
-    /// A message set from before Kafka 0.11. The broker converts or refuses it.
+    /// A message set from before Kafka 0.11. The broker converts or rejects it.
     #[error("message format v{0} is not a record batch: up-convert it first")]
     LegacyMagic(i8),
     /// The format byte has a value that Kafka does not define.
@@ -83,7 +83,7 @@ impl BatchError {
     }
 }
 
-/// Why produced data is refused. [`InvalidRecords::error_code`] returns Kafka's error code for it.
+/// Why produced data is rejected. [`InvalidRecords::error_code`] returns Kafka's error code for it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRecords {
     /// The bytes are not a valid batch.
@@ -135,7 +135,7 @@ pub enum InvalidRecords {
         /// The format byte that differs from the first.
         other: i8,
     },
-    /// Some records break rules of the topic, so the whole batch is refused.
+    /// Some records break rules of the topic, so the whole batch is rejected.
     #[error("{0}")]
     Records(RecordErrors),
 }

@@ -96,7 +96,7 @@ impl RecordIter {
         }
     }
 
-    /// Refuses records of a compressed batch that are larger than `bytes`.
+    /// Rejects records of a compressed batch that are larger than `bytes`.
     pub(crate) fn up_to(self, bytes: usize) -> RecordIter {
         let is_compressed = self.header.compression() != Ok(Compression::None);
         RecordIter { max_record_bytes: if is_compressed { bytes } else { usize::MAX }, ..self }

@@ -19,7 +19,7 @@ const TRUSTED_WITHIN_MS: i64 = 3_600_000;
 /// Validates the data of one partition in a Produce request by the rules of Kafka's log validator,
 /// and returns its only batch. Its bytes are unchanged unless they have an old format, a codec
 /// other than the topic's, or a header that does not match the records. Like Kafka, ignores an
-/// incomplete second batch and refuses a complete one.
+/// incomplete second batch and rejects a complete one.
 ///
 /// Compressed records are read, too: consumers, retention and timestamp lookups rely on a header
 /// that matches them, and some clients write one that does not.
@@ -33,7 +33,7 @@ pub fn validate(bytes: &Bytes, limits: &ValidationLimits) -> Result<RecordBatch,
 /// Like [`validate`]. If the batch is returned, `inspect` has seen each of its records once.
 ///
 /// # Errors
-/// As for [`validate`]. With `inspect`, a batch that is too large to decompress is always refused.
+/// As for [`validate`]. With `inspect`, a batch that is too large to decompress is always rejected.
 pub fn validate_and_inspect(
     bytes: &Bytes,
     limits: &ValidationLimits,

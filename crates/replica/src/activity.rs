@@ -24,7 +24,8 @@ impl Activity {
     }
 }
 
-/// A mutex whose every use counts as activity, so that no change of its content can be missed.
+/// A mutex that records activity whenever it is locked, so that the next checkpoint cannot miss a change of
+/// its content.
 pub(crate) struct WatchedMutex<T> {
     content: Mutex<T>,
     activity: Activity,
@@ -38,7 +39,8 @@ impl<T> WatchedMutex<T> {
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let guard = self.content.lock();
-        // Activity is recorded under the lock, so that the visit that it triggers sees the complete change.
+        // Activity is recorded while `content` is locked, so that the checkpoint that it triggers sees the
+        // complete change.
         self.activity.note();
         guard
     }

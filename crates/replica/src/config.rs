@@ -48,7 +48,7 @@ pub struct ReplicaConfig {
     /// Bytes of records that each leader may send to this follower before the follower has
     /// processed them.
     pub credit_bytes: u32,
-    /// Bytes of old records that this leader sends ahead of the acks of a follower that catches up
+    /// The maximum unacknowledged bytes that this leader sends to a follower that is catching up
     /// (`replica.fetch.max.bytes`).
     pub catch_up_bytes: usize,
     /// The most bytes of records in one replication frame. 64 to 256 KiB give the highest
@@ -74,7 +74,7 @@ pub struct ReplicaConfig {
     /// The largest size of each log directory's journal (`log.journal.bytes`, which Kafka does not
     /// have); 0 for none.
     pub journal_bytes: u64,
-    /// `None` without `remote.log.storage.system.enable`.
+    /// The object storage settings, or `None` if `remote.log.storage.system.enable` is off.
     pub remote: Option<RemoteConfig>,
     /// Decides when deletion is suspended. With `None`, deletion is never suspended.
     pub deletion_guard: Option<Arc<dyn DeletionGuard>>,
@@ -84,7 +84,8 @@ pub struct ReplicaConfig {
 #[derive(Debug, Clone)]
 pub struct RemoteConfig {
     pub bucket: Arc<dyn Bucket>,
-    /// Random in each process, so that a copy of this broker never writes to the same key.
+    /// An id that is chosen randomly by each process, so that a clone of this broker never writes to the same
+    /// object key.
     pub writer_id: u32,
     /// How often leaders look for records to copy or to expire (`remote.log.manager.task.interval.ms`).
     pub task_interval: Duration,
@@ -92,7 +93,7 @@ pub struct RemoteConfig {
     pub backup_interval: Option<Duration>,
     /// How long objects outlive their last use (`remote.delete.delay.ms`).
     pub delete_delay: Duration,
-    /// How many pieces are uploaded at a time (`remote.log.manager.copier.thread.pool.size`).
+    /// The maximum number of concurrent uploads (`remote.log.manager.copier.thread.pool.size`).
     pub uploads: usize,
     /// Memory for what is read from object storage (`remote.cache.bytes`).
     pub cache_bytes: usize,
@@ -105,7 +106,7 @@ pub struct RemoteConfig {
 }
 
 impl RemoteConfig {
-    /// The defaults of the settings.
+    /// Creates a configuration for `bucket` with the default settings.
     pub fn new(bucket: Arc<dyn Bucket>) -> RemoteConfig {
         RemoteConfig {
             bucket,
@@ -123,7 +124,7 @@ impl RemoteConfig {
 }
 
 impl ReplicaConfig {
-    /// Kafka's defaults, and our own for settings that Kafka does not have.
+    /// Creates a configuration with Kafka's defaults, and our own for settings that Kafka does not have.
     pub fn new(broker_id: BrokerId) -> ReplicaConfig {
         ReplicaConfig {
             broker_id,
@@ -165,7 +166,7 @@ pub struct CleanerConfig {
     pub threads: usize,
     /// `log.cleaner.dedupe.buffer.size`: memory for keys, over all threads.
     pub dedupe_buffer_bytes: usize,
-    /// `log.cleaner.io.buffer.load.factor`: the part of that memory that may be filled, 0 to 1.
+    /// `log.cleaner.io.buffer.load.factor`: the fraction of the dedupe buffer that may be filled, 0 to 1.
     pub load_factor: f64,
     /// `log.cleaner.io.buffer.size`: bytes read and written at a time, over all threads.
     pub io_buffer_bytes: usize,

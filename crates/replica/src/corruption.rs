@@ -39,7 +39,7 @@ pub struct RepairStatus {
 pub struct Corruption {
     pub at: TopicIdPartition,
     pub topic: Arc<str>,
-    /// From the first to the last missing offset, once they are known.
+    /// The range from the first to the last missing offset, or `None` until these are known.
     pub offsets: Option<Range<Offset>>,
     /// Whether no replica and no object storage has an intact copy.
     pub is_unrecoverable: bool,
@@ -121,7 +121,7 @@ impl Findings {
         true
     }
 
-    /// Moves a finding to the key with its segment's base offset.
+    /// Changes the offset in a corruption report's key to the base offset of the affected segment.
     pub fn move_to(&self, key: SegmentKey, base_offset: Offset) {
         let mut open = self.open.lock();
         if let Some(finding) = open.remove(&key) {
@@ -129,7 +129,7 @@ impl Findings {
         }
     }
 
-    /// Records that a second read has confirmed the corruption. Returns whether that is new.
+    /// Records that a second read has confirmed the corruption. Returns true for the first confirmation.
     pub fn confirm(&self, key: SegmentKey, missing: Vec<Range<Offset>>) -> bool {
         self.open.lock().get_mut(&key).is_some_and(|finding| {
             finding.missing = missing;
@@ -137,7 +137,8 @@ impl Findings {
         })
     }
 
-    /// Schedules the next attempt. Returns a description if the obstacle has changed.
+    /// Schedules the next repair attempt. Returns a description of the corruption if `obstacle` differs from
+    /// the last one.
     pub fn postpone(&self, key: SegmentKey, obstacle: Obstacle, now: MonotonicTime) -> Option<Corruption> {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;
@@ -166,7 +167,7 @@ impl Findings {
             .is_some_and(|finding| finding.obstacle.as_ref().is_some_and(Obstacle::needs_operator))
     }
 
-    /// The finding whose attempt is due first, and when.
+    /// Returns the time and the segment of the next repair attempt.
     pub fn next_due(&self) -> Option<(MonotonicTime, SegmentKey)> {
         self.open.lock().iter().map(|(key, finding)| (finding.retry_at, *key)).min()
     }
@@ -221,7 +222,7 @@ impl Finding {
     }
 }
 
-/// Ranges of offsets with inclusive ends, such as `5-7, 20-20`.
+/// Formats ranges of offsets with inclusive ends, such as `5-7, 20-20`.
 pub(crate) fn list_ranges(ranges: &[Range<Offset>]) -> String {
     let mut listed: Vec<_> =
         ranges.iter().take(MAX_LISTED_RANGES).map(|range| format!("{}-{}", range.start, range.end - 1)).collect();

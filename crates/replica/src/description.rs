@@ -20,7 +20,7 @@ pub struct DirectoryDescription {
     pub volume: Option<(u64, u64)>,
     /// Whether the directory gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
-    /// Ordered by topic and partition.
+    /// The directory's replicas, ordered by topic and partition.
     pub replicas: Vec<ReplicaDescription>,
 }
 
@@ -31,7 +31,7 @@ pub struct DirectoryState {
     pub is_offline: bool,
     /// Whether the disk is full up to the reserve, so that clients' writes are rejected.
     pub is_full: bool,
-    /// Free bytes at the last check; `None` before the first.
+    /// Free bytes at the last disk space check; `None` before the first.
     pub free_bytes: Option<u64>,
 }
 
@@ -51,7 +51,7 @@ impl ReplicaManager {
     /// The producers in a replica's log, whether it leads or follows.
     ///
     /// # Errors
-    /// [`FetchError`], if the replica is not on this broker or offline.
+    /// Fails if the replica is offline or not on this broker.
     pub fn active_producers(&self, at: TopicIdPartition) -> Result<Vec<ActiveProducer>, FetchError> {
         self.replica(at)?.active_producers()
     }

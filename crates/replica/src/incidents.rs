@@ -1,4 +1,4 @@
-//! What the replicas tell an operator at the default log level.
+//! Aggregated log messages about replica events, which operators see at the default log level.
 //!
 //! One cause often hits thousands of partitions within a moment. They are counted, and logged in one
 //! line when no more follow.
@@ -185,7 +185,7 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Sets the cause for the ISRs that `broker` has just left without a known cause.
+    /// Sets `cause` on the `LeftIsr` incidents of `broker` that are not logged yet and have no specific cause.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {
         let mut tallies = self.tallies.lock();
         for too_few in [false, true] {
@@ -223,8 +223,9 @@ impl Incidents {
         self.log_due(now + QUIET);
     }
 
-    /// Counts a partition that something happened to, and only once for each log line if `at` is
-    /// given. `example` names it, with any details. Returns whether the line has a new example.
+    /// Records an incident for one partition. If `at` is given, that partition is counted only once per log
+    /// line. `example` returns the partition's name and any details. Returns whether an example was added to
+    /// the line.
     pub fn count(
         &self,
         now: MonotonicTime,

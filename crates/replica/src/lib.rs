@@ -17,8 +17,9 @@
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
 //!   `scrub`, `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All of that is synchronous, except for `background::drivers`, `streams`, `repair` and the work on
-//! object storage. In a simulation [`sim`] replaces the first two, and hands out the last as futures.
+//! All of that is synchronous, except for `background::drivers`, `streams`, `repair` and the work on object
+//! storage. In a simulation [`sim`] replaces `background::drivers` and `streams`, and returns the object
+//! storage work as futures.
 //!
 //! # Rules for changes
 //!

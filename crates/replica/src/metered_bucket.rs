@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// After this many failures in a row object storage counts as down.
 const MAX_FAILURES: u32 = 5;
-/// How soon a transfer that waits notices a changed quota.
+/// The interval at which a throttled transfer checks whether the quota has changed.
 const QUOTA_CHECK: Duration = Duration::from_millis(100);
 
 /// Requests to object storage since this broker started.
@@ -33,7 +33,7 @@ pub(crate) struct MeteredBucket {
     requests: Arc<Semaphore>,
     failures_in_a_row: AtomicU32,
     bytes_per_second: AtomicI64,
-    /// The bytes that were transferred ahead of the quota, and when that was.
+    /// The transferred bytes that the quota has not covered yet, and the time at which they were computed.
     owed: Mutex<Option<(f64, Instant)>>,
     pub traffic: BucketTraffic,
 }
@@ -55,8 +55,8 @@ impl MeteredBucket {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Waits for a permit. Fails if it had to wait and object storage is down: otherwise thousands of partitions would
-    /// wait for their timeouts one after the other, and not get to their retention.
+    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and object storage is down. Otherwise
+    /// thousands of partitions would time out one after the other, which would delay their retention.
     pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
         if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
             return Ok(permit);

@@ -15,7 +15,7 @@ pub struct TopicTraffic {
     pub bytes_in: Counter,
     pub records_in: Counter,
     pub bytes_out: Counter,
-    /// Batches that were rejected although this broker leads.
+    /// The number of batches that this broker rejected as the partition's leader.
     pub failed_writes: Counter,
     /// Reads that failed because of corrupt data, the disk, object storage, or too many open files.
     pub failed_reads: Counter,
@@ -30,8 +30,8 @@ pub struct ReplicaMetrics {
     pub replicated_out: Counter,
     /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
-    /// Keyed by name, so that the counts continue when a topic is created again. A topic stays here
-    /// after the broker's last replica of it has moved away, because a counter must not fall.
+    /// The traffic counters of each topic. They are keyed by name, so that they continue when a topic is recreated. An
+    /// entry remains after the topic's last replica has left this broker, because a counter must not decrease.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 
@@ -47,7 +47,7 @@ pub struct ReplicaMeasures {
     pub led_until: Option<Offset>,
     /// Committed records that a follower does not have yet; `None` for other replicas.
     pub lag: Option<Offset>,
-    /// Set on the leader of a partition with records in object storage.
+    /// The metrics of the partition's records in object storage. Only the leader has them.
     pub remote: Option<RemoteMeasures>,
 }
 

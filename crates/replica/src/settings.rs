@@ -25,15 +25,15 @@ pub(crate) struct TopicSettings {
     pub tiering: Policy,
     /// Whether clients may delete the topic's records. Not allowed if the topic is only compacted.
     pub deletes_records: bool,
-    /// Replicas whose leaders throttle what they send to followers that are not in sync. Shared,
-    /// because the list may be long and many partitions use it.
+    /// The topic's `leader.replication.throttled.replicas`. The list is shared, because it may be
+    /// long and many partitions use it.
     pub throttled_leaders: Arc<ThrottledReplicas>,
-    /// Replicas that are throttled by their own broker while they are not in sync.
+    /// The topic's `follower.replication.throttled.replicas`, which are throttled only while they are out of sync.
     pub throttled_followers: Arc<ThrottledReplicas>,
     pub schema_validation: Option<SchemaValidation>,
-    /// Set while a cluster link keeps the topic read-only.
+    /// The topic's mirror state while a cluster link keeps it read-only.
     pub mirror: Option<Arc<Mirror>>,
-    /// A setting that the operator has to correct.
+    /// A description of an invalid topic setting that the operator has to correct, if there is one.
     pub invalid: Option<String>,
     target_compression: TargetCompression,
     max_decompressed_record_bytes: usize,
@@ -65,8 +65,8 @@ impl TopicSettings {
         }
     }
 
-    /// In a mirror topic only the source's log start deletes records. Retention would depend on
-    /// where this cluster rolls its segments, and could remove records that the source still has.
+    /// Disables retention and DeleteRecords for a mirror topic, which follows the source's log start offset instead.
+    /// Retention depends on where this cluster rolls its segments, and could remove records that the source still has.
     fn mirrored(mut self, mirror: Option<&Arc<Mirror>>) -> TopicSettings {
         self.mirror = mirror.cloned();
         if mirror.is_some() {
@@ -136,7 +136,7 @@ fn target_compression(settings: &TopicConfig) -> TargetCompression {
     codec.map_or(TargetCompression::Producer, |codec| TargetCompression::Codec { codec, level })
 }
 
-/// The age and size that the whole log may have; -1 is no limit.
+/// Returns the retention time and size for the whole log, including tiered storage. A value of -1 means no limit.
 fn retention(settings: &TopicConfig) -> (i64, i64) {
     if settings.cleanup_policy.delete { (settings.retention_ms, settings.retention_bytes) } else { (-1, -1) }
 }

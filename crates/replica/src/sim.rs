@@ -88,15 +88,16 @@ impl CommitWait {
 pub struct DeletionWait {
     partition: Arc<Partition>,
     deleted: RecordsDeleted,
-    /// Set until the metadata has the new start of a tiered log.
+    /// A future that completes when the metadata has the new start offset of a tiered log. `None`
+    /// after it has completed.
     moving: Option<BoxFuture<'static, Result<Option<Offset>, DeleteRecordsError>>>,
     tiered_start: Option<Offset>,
     receiver: Option<oneshot::Receiver<CommitOutcome>>,
 }
 
 impl DeletionWait {
-    /// The low watermark once the wait is over, as returned by [`ReplicaManager::await_deletion`]; `None`
-    /// before. Do not call it again after that.
+    /// Polls the wait. Returns `None` while it is pending, and then the low watermark, as
+    /// [`ReplicaManager::await_deletion`] does. Do not call it again after that.
     ///
     /// # Errors
     /// As for [`ReplicaManager::await_deletion`].
@@ -115,13 +116,13 @@ impl DeletionWait {
         }
     }
 
-    /// The current low watermark. It falls below the returned one if a returning broker has older
-    /// records.
+    /// Returns the current low watermark. It can fall below the result of `state` if a broker with
+    /// older records comes back online.
     pub fn low_watermark(&self) -> Option<Offset> {
         self.partition.low_watermark()
     }
 
-    /// Whether the result is the start of a tiered log, which says nothing about the replicas.
+    /// Whether `state` returns the start offset of a tiered log instead of the replicas' low watermark.
     pub fn is_tiered(&self) -> bool {
         self.tiered_start.is_some()
     }
@@ -178,8 +179,8 @@ impl SteppedReplicas {
         self.manager.core().on_controller_response(sent, response)
     }
 
-    /// Whether this broker was paused and does not know yet what happened meanwhile. Requests wait
-    /// then, as with [`ReplicaManager::listening`].
+    /// Whether this broker has resumed from a pause and does not know yet whether its leaders were
+    /// replaced. Requests wait during that time: see [`ReplicaManager::listening`].
     pub fn is_listening(&self) -> bool {
         self.manager.is_listening()
     }
@@ -232,7 +233,7 @@ impl SteppedReplicas {
     /// Reads batches of a replica's log, committed or not.
     ///
     /// # Errors
-    /// If they cannot be read.
+    /// The [`ReadError`] if the batches cannot be read.
     pub fn inspect_log(&self, at: TopicIdPartition, from: Offset, max_bytes: usize) -> Result<Vec<Bytes>, ReadError> {
         self.manager.partition(at).map_or(Ok(Vec::new()), |partition| partition.inspect_log(from, max_bytes))
     }
@@ -323,7 +324,7 @@ impl SteppedReplicas {
         remote.commits.take().into_iter().map(|batch| RemoteLogCommit(batch, Arc::clone(remote))).collect()
     }
 
-    /// The streams that should be open. When one breaks, its task dials again after a pause.
+    /// Returns the replication streams that should be open. The caller reconnects a broken stream after a pause.
     pub fn wanted_streams(&self) -> Vec<WantedStream> {
         let streams = self.manager.inner.streams.lock();
         let wanted =
@@ -342,7 +343,7 @@ impl SteppedReplicas {
     /// Accepts a follower's connection with its first frame.
     ///
     /// # Errors
-    /// The status for the follower if it meant another broker or another cluster.
+    /// The gRPC status to send if the frame is addressed to another broker or cluster.
     pub fn accept(&self, first: pb::FollowerFrame) -> Result<AcceptedStream, Status> {
         let connection = LeaderConnection::open(&self.manager, first)?;
         let frames = connection.frames();

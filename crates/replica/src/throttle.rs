@@ -20,7 +20,7 @@ pub(crate) struct Throttle {
 #[derive(Debug, Default)]
 struct Quota {
     state: Mutex<CatchUpQuota>,
-    /// Whether a rate is set. Checked without a lock for every part of a log that is sent.
+    /// Whether a rate is set. It is atomic so that reads for followers can check it without locking `state`.
     is_set: AtomicBool,
 }
 
@@ -48,7 +48,8 @@ impl Throttle {
         self.moves.state.lock().spend(bytes, now);
     }
 
-    /// Increases when the follower's rate changes. Allowances given before are then void.
+    /// Returns how often the follower rate has changed. A change invalidates all allowances that
+    /// were granted before it.
     pub fn follower_rate_changes(&self) -> u64 {
         self.changes.load(Ordering::Acquire)
     }
@@ -66,7 +67,7 @@ impl Throttle {
         self.quota(side).state.lock().spend(bytes, now);
     }
 
-    /// Returns bytes that were counted but not sent.
+    /// Credits the quota with bytes that were charged but not sent.
     pub fn refund(&self, side: ThrottledSide, bytes: usize, now: MonotonicTime) {
         self.quota(side).state.lock().refund(bytes, now);
     }

@@ -8,13 +8,13 @@ use std::cell::RefCell;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// The most wake-ups that are held back. With more, the other threads have enough to do.
+/// The maximum number of deferred wake-ups. Further wake-ups run immediately, since enough work has accumulated.
 const MAX_HELD: usize = 1024;
 
 /// How many of the latest wake-ups are searched for a duplicate.
 const MAX_SEARCHED: usize = 32;
 
-/// The addresses of a wake-up's target and function.
+/// Identifies duplicate wake-ups by the addresses of their target and function.
 type WakeKey = Option<(usize, usize)>;
 type Wake = (WakeKey, Box<dyn FnOnce()>);
 
@@ -22,7 +22,8 @@ thread_local! {
     static HELD: RefCell<Option<Vec<Wake>>> = const { RefCell::new(None) };
 }
 
-/// Holds back this thread's wake-ups until it is dropped. Drop it before waiting for anything.
+/// A guard that defers this thread's wake-ups of other threads until it is dropped. Drop it before
+/// waiting for anything.
 #[must_use]
 pub struct HeldWakes {
     is_outermost: bool,
@@ -54,7 +55,7 @@ pub(crate) fn wake_soon<T: 'static>(target: &Arc<T>, wake: fn(&T)) {
     }
 }
 
-/// Runs `wake` now, or at the end of this thread's [`HeldWakes`].
+/// Runs `wake` when this thread's [`HeldWakes`] guard is dropped, or immediately if there is no guard.
 pub(crate) fn run_soon(wake: impl FnOnce() + 'static) {
     hold(None, wake);
 }

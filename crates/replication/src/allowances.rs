@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Allowances that a follower has given to the leader of a stream. The leader sends only what was
 /// allowed for a throttled subscription.
 ///
-/// A follower cannot take back what is already on its way. So it does not stop a leader that has
-/// sent too much, but tells the leader in advance how much it may send.
+/// A follower cannot stop data that is already in flight, so it tells the leader in advance how much it may send.
 #[derive(Debug, Default)]
 pub struct Allowances {
     /// Bytes that were allowed and have not arrived yet. Negative if more arrived, because batches
@@ -51,7 +50,7 @@ impl Allowances {
         self.outstanding.values_mut().for_each(|outstanding| *outstanding = 0);
     }
 
-    /// Counts received bytes. Returns how many of them were not allowed; `None` if the subscription
+    /// Records received bytes. Returns how many of them exceeded the allowance, or `None` if the subscription
     /// is not throttled.
     pub fn received(&mut self, subscription: u32, bytes: usize) -> Option<usize> {
         let outstanding = self.outstanding.get_mut(&subscription)?;

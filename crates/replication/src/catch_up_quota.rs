@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-/// The number of units in a byte. What accrues in a nanosecond is then an integer number of units at
-/// any rate.
+/// The quota is counted in billionths of a byte, so that the amount accrued per nanosecond is an integer at any rate.
 const BYTE: i128 = 1_000_000_000;
-/// How long an unused quota is kept.
+/// Unused quota accumulates for at most this long.
 const MAX_SAVED: Duration = Duration::from_secs(1);
 /// The longest wait after too much was sent. A single batch can be larger than a low rate allows in
 /// an hour. Kafka also forgets the excess after ten seconds.
 const MAX_OWED: Duration = Duration::from_secs(10);
-/// After the quota was used up, transfers continue when the quota for this duration has accrued, not with every byte.
+/// Once the quota is used up, transfers resume only when this much time's worth of quota has accrued again.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
 
 /// The bytes that a broker's throttled replicas may send, or receive, while they are not in sync
@@ -46,8 +45,8 @@ impl CatchUpQuota {
         changes
     }
 
-    /// How many bytes may be sent now. If 0, wait and ask again. A single batch may always be
-    /// larger; it counts once it is sent.
+    /// Returns how many bytes may be sent now. If that is 0, the caller should retry later. A single batch
+    /// may exceed the allowance, and is charged once it is sent.
     pub fn allowance(&mut self, now: MonotonicTime) -> usize {
         if self.bytes_per_second == i64::MAX {
             return usize::MAX;

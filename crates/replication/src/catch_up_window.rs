@@ -11,20 +11,21 @@ const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// The window is lifted after this many catch-up bytes without an append, because no producer seems to be waiting for
 /// the follower.
 const QUIET_FROM_BYTES: usize = 64 << 20;
-/// The most credit that appends can accumulate for sending beyond the window.
+/// The maximum credit for sending beyond the window. Appends to partitions in which the follower lags earn this credit.
 const MAX_EARNED_BYTES: usize = 8 << 20;
-/// How many waiting subscriptions a tick returns. New records queue behind them.
+/// The maximum number of waiting subscriptions that one tick returns. It is limited because new records queue
+/// behind them.
 const CHECKED_PER_TICK: usize = 256;
 
-/// Limits the old records that one follower has been sent and has not acknowledged.
+/// Limits the unacknowledged catch-up records in flight to one follower.
 ///
-/// New records share the stream and the follower's flushes with them. Without a limit they would
-/// queue behind as much as the follower's memory holds. What is appended to a log that is behind
-/// is sent on top of the window, so that the follower catches up however much clients write.
+/// Newly produced records share the stream and the follower's flushes with catch-up records. Without a limit
+/// they would queue behind as much data as the follower's memory holds. Each append to a lagging partition
+/// allows as many bytes beyond the window, so that the follower catches up however much clients write.
 #[derive(Debug)]
 pub struct CatchUpWindow {
     size: usize,
-    /// The bytes and the time of each piece, by its subscription and the offset at which it ends.
+    /// The size and send time of each unacknowledged chunk of records, keyed by subscription and end offset.
     unacked: BTreeMap<(u32, Offset), (usize, MonotonicTime)>,
     unacked_bytes: usize,
     earned_bytes: usize,
@@ -34,8 +35,8 @@ pub struct CatchUpWindow {
     waiting: VecDeque<u32>,
     /// Whether the next tick returns all waiting subscriptions.
     checks_all: bool,
-    /// The subscription that was served last, and its bytes in a row. Serving one for a whole window
-    /// leaves the follower few files to sync.
+    /// The subscription that was served last, and how many bytes it was sent consecutively. One subscription
+    /// is served for a whole window, so that the follower has few files to sync.
     turn: (u32, usize),
 }
 
@@ -66,7 +67,7 @@ impl CatchUpWindow {
         }
     }
 
-    /// Counts a piece of old records that ends before `next_offset`.
+    /// Records that `bytes` of catch-up records, ending before `next_offset`, were sent.
     pub fn sent(&mut self, subscription: u32, next_offset: Offset, bytes: usize, now: MonotonicTime) {
         self.quiet_bytes = self.quiet_bytes.saturating_add(bytes);
         self.turn = (subscription, bytes + if self.turn.0 == subscription { self.turn.1 } else { 0 });
@@ -84,7 +85,7 @@ impl CatchUpWindow {
         self.unacked_bytes -= acked.map(|(_, (bytes, _))| bytes).sum::<usize>();
     }
 
-    /// Queues a subscription that has more old records.
+    /// Queues a subscription that has more catch-up records to send.
     pub fn wait(&mut self, subscription: u32) {
         match self.turn {
             (last, bytes) if last == subscription && (1..self.size).contains(&bytes) => {
@@ -94,7 +95,7 @@ impl CatchUpWindow {
         }
     }
 
-    /// The subscription to serve next, if the window is open.
+    /// Returns the subscription to serve next, if the window is open.
     pub fn next_waiting(&mut self) -> Option<u32> {
         if self.is_open() { self.waiting.pop_front() } else { None }
     }
@@ -119,8 +120,9 @@ impl CatchUpWindow {
         self.has_waiting() && self.is_open()
     }
 
-    /// Stops counting pieces that were sent long ago. Returns the first waiting subscriptions, or all
-    /// after [`check_all`](Self::check_all), because producers may need their follower by now.
+    /// Frees the window space of records that were sent at least `COUNTED_FOR` ago. Dequeues and returns the
+    /// first waiting subscriptions, or all after [`check_all`](Self::check_all), so that the caller can check
+    /// whether producers now wait for the follower.
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
         let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
         self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();

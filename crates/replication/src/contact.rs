@@ -7,7 +7,8 @@ use raftsman_types::{MonotonicTime, PauseDetector};
 
 use crate::FollowerConfirmation;
 
-/// The most heartbeat responses that wait for their metadata. One arrives in each heartbeat interval.
+/// The maximum number of heartbeat responses that are queued until this broker has applied their metadata
+/// version. One response arrives in each heartbeat interval.
 const MAX_WAITING: usize = 32;
 
 /// This broker's contact with the active controller, and what its leaders may conclude from it.
@@ -27,8 +28,8 @@ pub struct ControllerContact {
     last: MonotonicTime,
     /// The metadata version that this broker's replicas have applied.
     metadata_version: u64,
-    /// Responses that will count once this broker has applied their metadata version, with the times when their
-    /// heartbeats were sent.
+    /// The metadata version and heartbeat send time of each response that will count as contact once this
+    /// broker has applied that version.
     waiting: VecDeque<(u64, MonotonicTime)>,
     /// The controllers have fenced this broker or no longer know its registration, and its metadata
     /// does not name the new leaders yet.
@@ -38,7 +39,7 @@ pub struct ControllerContact {
 }
 
 impl ControllerContact {
-    /// Starts with a contact at `now`.
+    /// Creates the state as if a heartbeat sent at `now` had received a response.
     pub fn new(now: MonotonicTime, session_timeout: Duration) -> ControllerContact {
         ControllerContact {
             session_timeout,
@@ -76,8 +77,9 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// Records that the controllers have fenced this broker or do not know its registration, although its metadata does
-    /// not show that yet. This lasts until a later response counts or this broker has registered again.
+    /// Records that the controllers have fenced this broker or do not know its registration, although its
+    /// metadata does not show that yet. This lasts until a later heartbeat response counts as contact, or
+    /// this broker has registered again.
     pub fn depose(&mut self) {
         self.waiting.clear();
         self.is_deposed = true;
@@ -103,7 +105,7 @@ impl ControllerContact {
         self.last
     }
 
-    /// When the contact ends if no further heartbeat gets a response, inclusive.
+    /// Returns the last instant at which the session is still valid if no further heartbeat gets a response.
     pub fn live_until(&self) -> MonotonicTime {
         self.last + self.session_timeout
     }
@@ -113,7 +115,8 @@ impl ControllerContact {
         now.since(self.last) <= self.session_timeout
     }
 
-    /// Whether a leader with this confirmation by its followers may serve clients.
+    /// Whether a leader may serve clients. Either the controller or the followers (`confirmation`) must have
+    /// confirmed its leadership within the session timeout, and this broker must not be known to be fenced.
     pub fn may_serve(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
         !self.is_deposed && (self.is_live(now) || confirmation.lasts(now, self.session_timeout))
     }
@@ -134,7 +137,7 @@ impl ControllerContact {
         self.pauses.last_look() + self.session_timeout / 4
     }
 
-    /// Whether this process was paused and does not know yet what happened meanwhile.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
     pub fn is_listening(&self, now: MonotonicTime) -> bool {
         now < self.listens_until && !self.is_deposed && !self.is_live(now)
     }

@@ -6,8 +6,9 @@
 //! and the end* of the follower's log with its own log (KIP-279, KIP-595). The follower truncates
 //! its log and asks again until the response is [`LogComparison::Agree`].
 //!
-//! Metadata that is restored from a backup hands out epochs a second time. The driver detects that
-//! by the follower's last batch, and then passes the leader's log as if it lacked that epoch.
+//! After the metadata is restored from a backup, a leader epoch can be assigned a second time. The driver
+//! detects this from the follower's last batch, and then describes the leader's log as if it lacked that
+//! epoch.
 
 use raftsman_types::{LeaderEpoch, Offset};
 
@@ -21,7 +22,7 @@ pub struct LogEnd {
     pub last_epoch: LeaderEpoch,
 }
 
-/// What the leader's log says about the follower's last epoch.
+/// The leader's log bounds, and the result of looking up the follower's last epoch in the leader's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeaderLog {
     pub start: Offset,
@@ -68,10 +69,10 @@ pub fn compare(follower: LogEnd, leader: LeaderLog) -> LogComparison {
     }
 }
 
-/// Where a follower truncates its log after the response `Diverging`.
+/// Returns where a follower truncates its log after the response `Diverging`.
 ///
-/// `own` is the largest epoch in its own log that is not later than the leader's, with its end
-/// offset. `start` is the start of its own log.
+/// `own` is the largest epoch in the follower's log that is not later than the leader's, with its end offset.
+/// `start` is the follower's log start offset.
 pub fn truncation_point(leader_end: Offset, own: Option<(LeaderEpoch, Offset)>, start: Offset) -> Offset {
     match own {
         Some((_, own_end)) => own_end.min(leader_end).max(start),

@@ -47,7 +47,7 @@ pub enum FollowerEvent {
     DiskFull,
     /// The disk has space again.
     DiskHasSpace,
-    /// Everything below an offset is on the disk.
+    /// All records below `flushed_offset` are on the disk.
     Flushed {
         flushed_offset: Offset,
     },
@@ -57,7 +57,7 @@ pub enum FollowerEvent {
         high_watermark: Offset,
         log_start_offset: Offset,
     },
-    /// The log start has changed, or will now survive a crash.
+    /// The log start offset has changed, or has become durable.
     LogStartMoved {
         log_start_offset: Offset,
         /// The log start that would be restored after a crash.
@@ -92,9 +92,8 @@ pub enum FollowerEvent {
 /// What the driver of a follower has to do, in this order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FollowerEffect {
-    /// Subscribe with this position and report the number with
-    /// [`SubscriptionAssigned`](FollowerEvent::SubscriptionAssigned). Any earlier subscription is
-    /// over.
+    /// Subscribe with this position and report the subscription's number with
+    /// [`SubscriptionAssigned`](FollowerEvent::SubscriptionAssigned). Any earlier subscription is over.
     Subscribe {
         log_end_offset: Offset,
         /// The last epoch in the log.
@@ -127,9 +126,9 @@ pub enum FollowerEffect {
     /// Check the disk and report [`DiskHasSpace`](FollowerEvent::DiskHasSpace) or
     /// [`DiskFull`](FollowerEvent::DiskFull).
     CheckDisk,
-    /// Everything below an offset is committed, as far as this replica has it.
+    /// The high watermark has advanced: this replica has all records below `to`, and they are committed.
     HighWatermarkAdvanced { to: Offset },
-    /// The leader has deleted everything below an offset. Delete it, too, and report
+    /// The leader has deleted all records below `to`. Delete them here, too, and report
     /// [`LogStartMoved`](FollowerEvent::LogStartMoved).
     AdvanceLogStart { to: Offset },
 }
@@ -298,7 +297,7 @@ impl Follower {
         self.check_invariants();
     }
 
-    /// Responses to earlier subscriptions may arrive late and are ignored.
+    /// Whether `subscription` is the current one. Late responses to earlier subscriptions are ignored.
     fn is_current(&self, subscription: u32) -> bool {
         self.state == FollowerState::Subscribed(subscription)
     }
@@ -337,8 +336,8 @@ impl Follower {
         effects: &mut Vec<FollowerEffect>,
     ) {
         let known = |epoch: LeaderEpoch| epoch != LeaderEpoch::NONE;
-        // The leader has checked that the first records of a subscription continue this log. Their
-        // previous epoch may still differ from this log's: where compaction left a gap, each log
+        // Skip the epoch check for a subscription's first records, because the leader has already compared
+        // the logs. Their previous epoch may differ from this log's: where compaction left a gap, each log
         // only knows where the epochs of its own batches begin.
         let same_epoch = !std::mem::replace(&mut self.has_data, true)
             || previous_epoch == self.last_record_epoch
@@ -391,8 +390,9 @@ impl Follower {
         }
     }
 
-    /// Deletes what the leader has deleted, as far as it is known to be committed here. Only committed records are
-    /// deleted; a log that lacks some of them is rejected and restarted.
+    /// Advances the log start offset to the leader's, but not beyond this replica's high watermark. If this
+    /// log ends below the leader's log start offset, the leader rejects the subscription and the log is
+    /// restarted.
     fn follow_log_start(&mut self, effects: &mut Vec<FollowerEffect>) {
         let to = self.leaders_log_start.min(self.high_watermark);
         if to > self.log.start {
@@ -425,10 +425,10 @@ impl Follower {
         }
     }
 
-    /// Moves the log start to the leader's `start`, below which the leader cannot compare records.
-    /// If this log's records there are known to be committed, all replicas had them: they are
-    /// deleted as usual, and their producer state is kept. Otherwise no other replica may have
-    /// them, so the log is restarted without them and their producer state.
+    /// Moves the log start to the leader's `start`, below which the leader cannot compare records. If this
+    /// log's records below `start` are known to be committed, all replicas had them: they are deleted as
+    /// usual, and their producer state is kept. Otherwise no other replica may have them, so the log is
+    /// restarted without them and their producer state.
     fn begin_at(&mut self, now: MonotonicTime, start: Offset, effects: &mut Vec<FollowerEffect>) {
         if self.high_watermark < start || self.log.start > start {
             return effects.push(FollowerEffect::Restart { at: start });
@@ -438,7 +438,7 @@ impl Follower {
         if self.log.end > start {
             return effects.push(FollowerEffect::Truncate { to: start });
         }
-        // The leader accepts this log once its new start would survive a crash.
+        // Retry later: the leader accepts the subscription once the new log start offset is durable.
         self.back_off(now);
     }
 

@@ -2,7 +2,7 @@
 
 use raftsman_types::Offset;
 
-/// How far the high watermark may rise, based on the offsets of the replicas that it waits for.
+/// Returns how far the high watermark may rise, based on the offsets of the replicas that it waits for.
 ///
 /// `members` has one entry for each replica in the maximal ISR and for those about to join it: the offset that the
 /// replica has acknowledged, or `None` if it has not reported that in this leader's epoch and under its current broker
@@ -12,7 +12,7 @@ pub fn candidate(members: impl IntoIterator<Item = Option<Offset>>) -> Option<Of
     members.into_iter().try_fold(Offset::MAX, |least, offset| Some(least.min(offset?))).filter(|&o| o < Offset::MAX)
 }
 
-/// The new high watermark.
+/// Returns the new high watermark.
 ///
 /// The high watermark stays at `current` while too few replicas are in sync (KIP-966), and until it can reach the start
 /// of a new leader's epoch. Below that offset the leader does not know what its predecessors committed.

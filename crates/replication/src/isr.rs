@@ -54,13 +54,13 @@ impl Isr {
     /// Records a new proposal.
     ///
     /// # Panics
-    /// If a proposal is already pending.
+    /// Panics if a proposal is already pending.
     pub fn propose(&mut self, proposed: Vec<BrokerId>) {
         assert!(self.pending.is_none(), "one ISR change at a time: {:?} is under way", self.pending);
         self.pending = Some(PendingProposal { proposed, resend_at: None, unknown_at: None });
     }
 
-    /// The proposal under way, to note that it is sent again or that its outcome is unknown.
+    /// Returns the pending proposal, so that the caller can record a resend or an unknown outcome.
     pub fn pending_mut(&mut self) -> Option<&mut PendingProposal> {
         self.pending.as_mut()
     }

@@ -10,12 +10,12 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::HeaderMap;
 
-/// Returns the refusal once the caller has lost its right.
+/// Returns the denial once the caller has lost its permission.
 pub(crate) type Check = Arc<dyn Fn() -> Option<Status> + Send + Sync>;
 
-/// Ends with the refusal instead of passing on another frame.
+/// Ends with the denial instead of passing on another frame.
 pub(crate) struct Revocable {
-    /// `None` after the refusal.
+    /// `None` after the denial.
     body: Option<Body>,
     check: Check,
     is_response: bool,

@@ -38,7 +38,7 @@ impl ClientAuthenticator {
         (ClientAuthenticator(Awaited::TokenVerdict), oauth::message(token, extensions))
     }
 
-    /// Takes the server's answer. Returns the next message, or `None` if the login is complete.
+    /// Takes the server's response. Returns the next message, or `None` if authentication is complete.
     pub fn step(self, response: &[u8]) -> Result<Option<(ClientAuthenticator, Vec<u8>)>, AuthenticationError> {
         match self.0 {
             Awaited::Nothing => Ok(None),

@@ -17,7 +17,7 @@ pub trait Credentials: Send + Sync {
 
 /// What is needed to check a login with a delegation token.
 pub struct TokenCredential {
-    /// The user whose rights the login gets.
+    /// The user whose permissions the authenticated client gets.
     pub owner: Arc<str>,
     /// The token's HMAC in base64, which is its SCRAM password.
     pub password: String,

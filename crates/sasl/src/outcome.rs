@@ -38,7 +38,7 @@ impl Rejection {
         Rejection { message: None, reason: reason.into(), name: None }
     }
 
-    /// A refusal whose reason the client may know.
+    /// A rejection whose reason the client may know.
     pub(crate) fn saying(message: &'static str) -> Rejection {
         Rejection { message: Some(message), ..Rejection::because(message) }
     }

@@ -14,7 +14,7 @@ pub struct Verifier {
     /// The password of each user of PLAIN.
     pub plain: BTreeMap<String, String>,
     pub scram: ScramUsers,
-    /// Without these, every OAuth token is refused.
+    /// Without these, every OAuth token is rejected.
     pub tokens: Option<TokenRules>,
 }
 
@@ -55,13 +55,13 @@ enum Awaited {
 }
 
 pub enum ServerStep {
-    /// Send the message, and pass the answer to the next step.
+    /// Send the message, and pass the response to the next step.
     Challenge(Vec<u8>, ServerAuthenticator),
     /// Send the message, which may be empty.
     Accepted(Vec<u8>, Identity),
     Rejected(Rejection),
-    /// RFC 7628 reports a bad token in a challenge, which is the refusal's message. The login fails
-    /// whatever the client answers.
+    /// RFC 7628 reports a bad token in a challenge, which is the rejection's message. The login fails
+    /// regardless of the client's response.
     BadToken {
         rejection: Rejection,
         /// Whether newer keys of the provider might change the result.

@@ -82,7 +82,7 @@ impl Shape {
         48 * (self.objects + self.arrays) + 32 * (self.commas + self.strings + self.numbers) + 24 * self.members
     }
 
-    /// The memory as a [`Value`], without the text itself. An object allocates room for 11 members.
+    /// The memory as a [`Value`], without the text itself. An object allocates space for 11 members.
     fn value_memory(&self) -> usize {
         576 * self.objects + 144 * self.arrays + 80 * self.members + 40 * self.commas + 32 * self.strings
     }

@@ -23,7 +23,7 @@ pub enum DirectoriesError {
     /// The directory cannot be created, read or written.
     #[error("data directory {path}: {error}; check that this user may write there and that the disk has free space", path = path.display())]
     Unusable { path: PathBuf, error: DirectoryError },
-    /// `meta.properties` is damaged.
+    /// `meta.properties` is corrupt.
     #[error(
         "{reason}, so the owner of this directory is unknown: restore the file from a backup, or move the directory's content \
          away to start it empty"
@@ -43,7 +43,7 @@ pub enum DirectoriesError {
     )]
     Unclaimed {
         path: PathBuf,
-        /// The name of a folder with data in the directory.
+        /// The name of a directory with data in the directory.
         found: String,
     },
     #[error(
@@ -117,7 +117,7 @@ pub struct Directories {
     new: Vec<PathBuf>,
     /// Directories that the broker has not taken over. Each holds its lock until it is dropped.
     locked: Vec<LogDirectory>,
-    /// The folder of some replica, if there is one.
+    /// The directory of some replica, if there is one.
     any_replica: Option<PathBuf>,
     /// Whether any directory is on a case-insensitive file system.
     pub(crate) is_case_insensitive: bool,
@@ -336,7 +336,7 @@ fn data_in<'a>(path: &Path, any_partition: Option<&'a str>) -> Option<&'a str> {
     any_partition.or(path.join(METADATA_DIRECTORY).is_dir().then_some(METADATA_DIRECTORY))
 }
 
-/// Refuses to format a directory that has data. With a new directory id, the replicas in it would
+/// Rejects formatting a directory that has data. With a new directory id, the replicas in it would
 /// count as lost.
 fn check_empty(path: &Path, any_partition: Option<&str>) -> Result<(), DirectoriesError> {
     match data_in(path, any_partition) {

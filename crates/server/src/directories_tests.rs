@@ -82,7 +82,7 @@ fn a_directory_with_data_is_never_formatted() {
         assert!(!path.join("meta.properties").exists());
         fs::remove_dir(path.join(content)).unwrap();
     }
-    // Every mounted ext4 file system has this folder, so it does not count as data.
+    // Every mounted ext4 file system has this directory, so it does not count as data.
     fs::create_dir(paths[0].join("lost+found")).unwrap();
     assert_eq!(Directories::prepare(&paths, None, 7, counting()).unwrap().earlier_life(), None);
 }

@@ -28,11 +28,11 @@ const MAX_REQUEST_BYTES: usize = 8 << 20;
 const MAX_QUEUED_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Starts the thread that serves Kafka's clients on the controllers' listener. It answers like a
+/// Starts the thread that serves Kafka's clients on the controllers' listener. It responds like a
 /// broker, but only what concerns the cluster.
 ///
 /// # Errors
-/// A setting is out of range, or the system refuses a thread.
+/// A setting is out of range, or the system cannot create a thread.
 pub(crate) fn start(
     config: &ServerConfig,
     security: &NodeSecurity,

@@ -244,7 +244,7 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     records
 }
 
-/// Whether Apache Kafka lacks a dynamic setting. It refuses to alter a topic that has such a one.
+/// Whether Apache Kafka lacks a dynamic setting. It rejects changes to a topic that has such a setting.
 fn is_own(key: &str) -> bool {
     [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key)
         || key.starts_with("balancer.")

@@ -56,7 +56,7 @@ pub fn check_node(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Findings {
     Findings { obstacles, losses: Vec::new() }
 }
 
-/// The refusal of a node without an authorizer in a cluster with ACLs.
+/// The rejection of a node without an authorizer in a cluster with ACLs.
 pub fn no_authorizer(node: BrokerId) -> String {
     format!(
         "the cluster has ACLs, but node {node} has no authorizer, so they would not be enforced: set \

@@ -51,7 +51,7 @@ impl Access {
     }
 
     /// # Errors
-    /// No server answers.
+    /// No server responds.
     pub async fn connect(&self, options: ClientOptions) -> Result<Client, ClientError> {
         Client::connect(&self.servers, ClientOptions { security: self.identity.security(), ..options }).await
     }

@@ -6,14 +6,14 @@ use raftsman_tls::{CertificateAuthority, days_from_now};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// A certificate authority that keeps what it issues as PEM files in a folder.
+/// A certificate authority that keeps what it issues as PEM files in a directory.
 pub struct Certificates {
     authority: CertificateAuthority,
     directory: PathBuf,
 }
 
 impl Certificates {
-    /// Makes the folder, and an authority that is named after it.
+    /// Makes the directory, and an authority that is named after it.
     pub fn create(directory: &Path) -> Certificates {
         std::fs::create_dir_all(directory).expect("the folder can be made");
         let name = directory.file_name().unwrap_or_default().to_string_lossy();

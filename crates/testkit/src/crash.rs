@@ -25,7 +25,7 @@ pub fn crash_in(output: &str) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-/// The first crash in the logs that `raftsman cluster` keeps below a folder.
+/// The first crash in the logs that `raftsman cluster` keeps below a directory.
 pub fn crash_below(directory: &Path) -> Option<String> {
     std::fs::read_dir(directory).ok()?.flatten().find_map(|entry| match entry.file_type().ok()?.is_dir() {
         true => crash_below(&entry.path()),

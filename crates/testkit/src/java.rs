@@ -25,8 +25,8 @@ const OPEN_PACKAGES: [&str; 8] = [
     "sun.util.calendar",
 ];
 
-/// A command that runs a class of a folder below `tests`, which is compiled first. It has the
-/// dependencies of the folder's `pom.xml`, or else those of Kafka Streams. The JVM is set up to
+/// A command that runs a class of a directory below `tests`, which is compiled first. It has the
+/// dependencies of the directory's `pom.xml`, or else those of Kafka Streams. The JVM is set up to
 /// start quickly; its `options`, separated by spaces, can change that.
 ///
 /// # Errors
@@ -98,7 +98,7 @@ fn sources(path: &str) -> PathBuf {
     repository().join("tests").join(path)
 }
 
-/// The folder with the dependencies that a folder's `pom.xml` names. `release` is the value of its
+/// The directory with the dependencies that a directory's `pom.xml` names. `release` is the value of its
 /// property `kafka.release`, if it has that.
 fn jars(directory: &str, release: Option<&str>) -> Result<PathBuf, String> {
     let pom = sources(directory).join("pom.xml");

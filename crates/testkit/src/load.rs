@@ -190,7 +190,7 @@ pub fn key_of(name: &str, keys: usize) -> usize {
 
 /// Writes numbered records to one partition, several at a time, and records their acks in order.
 async fn write_until_stopped(access: Access, partition: i32, options: LoadOptions, shared: Arc<LoadProgress>) {
-    // A node that has just been started may not answer yet.
+    // A node that has just been started may not respond yet.
     let client = access.client(options.client.clone()).expect("addresses are well formed");
     wait_for_topic(&client, &options.topic).await;
     let producer = Producer::new(client, options.producer.clone());

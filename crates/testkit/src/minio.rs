@@ -77,7 +77,7 @@ impl Minio {
         format!("{}://{}", if self.ca_file().exists() { "https" } else { "http" }, self.address)
     }
 
-    /// Requests get no answer until [`Minio::resume`].
+    /// Requests get no response until [`Minio::resume`].
     pub fn pause(&self) {
         signal_process(self.process.as_ref().expect("MinIO runs").id(), Signal::STOP);
     }

@@ -104,7 +104,7 @@ pub fn skip(why: &str) -> ! {
     panic!("skipped: {why}")
 }
 
-/// The folder in which clients are installed.
+/// The directory in which clients are installed.
 pub fn installed_clients() -> std::path::PathBuf {
     target().join("compat")
 }

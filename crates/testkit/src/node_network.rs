@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// The folder in which Linux has named network namespaces.
+/// The directory in which Linux has named network namespaces.
 const NAMESPACES: &str = "/run/netns";
 /// The last byte of the host's address in each network.
 const HOST: u8 = 254;

@@ -62,7 +62,7 @@ impl ClusterOptions {
     }
 }
 
-/// A cluster of `raftsman server` processes, with its data in a temporary folder.
+/// A cluster of `raftsman server` processes, with its data in a temporary directory.
 ///
 /// Each node has its own loopback address 127.x.y.z. No other process can take the port of a killed
 /// node, so connections to it are refused, as they would be if it ran on its own machine.
@@ -217,10 +217,10 @@ impl ProcessCluster {
         self.tools().wait_for_partitions(&format!("node {id} to leave the ISR"), topic, |p| !p.isr.contains(&id));
     }
 
-    /// Writes what each node has printed to `node-ID.log` in a folder, which is made.
+    /// Writes what each node has printed to `node-ID.log` in a directory, which is made.
     ///
     /// # Errors
-    /// The folder cannot be written.
+    /// The directory cannot be written.
     pub fn keep_logs(&self, directory: &Path) -> std::io::Result<()> {
         std::fs::create_dir_all(directory)?;
         self.nodes
@@ -228,13 +228,13 @@ impl ProcessCluster {
             .try_for_each(|node| std::fs::write(directory.join(format!("node-{}.log", node.id)), node.output()))
     }
 
-    /// Gives a user the rights that these arguments of `kafka-acls` name, and waits until every
+    /// Grants a user the permissions that these arguments of `kafka-acls` name, and waits until every
     /// node knows them. All nodes must run.
     #[track_caller]
     pub fn allow(&self, user: &str, permissions: &[&str]) {
         let principal = format!("User:{user}");
         let arguments = [&["--add", "--allow-principal", &principal], permissions].concat();
-        // A broker answers a change when it has the metadata of that moment. Adding an ACL again
+        // A broker responds to a change when it has the metadata of that moment. Adding an ACL again
         // changes nothing.
         for node in &self.nodes {
             let tools = Tools::at(self.access().at(node.client_address));
@@ -278,7 +278,7 @@ impl ProcessCluster {
     }
 
     /// Waits until every node knows all nodes as unfenced brokers. Nodes accept connections before
-    /// that, but refuse to create a topic with more replicas than they know brokers.
+    /// that, but reject creating a topic with more replicas than they know brokers.
     ///
     /// # Panics
     /// A node has ended, or does not know all brokers in time.

@@ -126,7 +126,7 @@ impl ProcessNode {
         self.start();
     }
 
-    /// Starts a node that must refuse to start, and returns what it printed.
+    /// Starts a node that must fail to start, and returns what it printed.
     #[track_caller]
     pub fn start_expecting_failure(&mut self) -> String {
         let before = self.output().len();
@@ -240,7 +240,7 @@ impl ProcessNode {
         self.disk.insert(FaultyDisk::default()).clone()
     }
 
-    /// The folder with the node's data and output.
+    /// The directory with the node's data and output.
     pub fn directory(&self) -> &Path {
         &self.directory
     }

@@ -20,7 +20,7 @@ pub enum Protection {
 impl Protection {
     /// The super user.
     pub const ADMINISTRATOR: &str = "admin";
-    /// A user who can log in, and has no rights at first.
+    /// A user who can log in, and has no permissions at first.
     pub const USER: &str = "alice";
 
     pub fn named(name: &str) -> Option<Protection> {

@@ -28,7 +28,7 @@ impl RunningCommand {
         RunningCommand { child, output, node_logs: None }
     }
 
-    /// Names the folder below which the command's nodes keep their logs.
+    /// Names the directory below which the command's nodes keep their logs.
     #[must_use]
     pub fn with_node_logs_in(mut self, directory: &Path) -> RunningCommand {
         self.node_logs = Some(directory.to_owned());

@@ -69,7 +69,7 @@ impl Tools {
     }
 
     /// Repeats a change until it succeeds, because a node that it needs may be restarting. If the
-    /// answer to a successful attempt is lost, the next one fails with `done`.
+    /// response to a successful attempt is lost, the next one fails with `done`.
     #[track_caller]
     fn persist(&self, what: &str, done: ErrorCode, change: impl AsyncFn(&Client) -> Result<(), ClientError>) {
         let mut last_error = String::new();
@@ -112,7 +112,7 @@ impl Tools {
     /// A topic's partitions as one of the nodes knows them. There is at least one.
     ///
     /// # Errors
-    /// No node answers, or the one that does has no such topic.
+    /// No node responds, or the one that does has no such topic.
     pub fn describe(&self, topic: &str) -> Result<Vec<PartitionMetadata>, String> {
         let described = self.ask(async |client| client.describe_topics(Some(&[topic])).await);
         let partitions = described.map_err(|error| error.to_string())?.topics.remove(topic).map(|t| t.partitions);

@@ -21,7 +21,7 @@ pub trait Bucket: Debug + Send + Sync + 'static {
     /// Deletes objects. One that does not exist is no error.
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()>;
 
-    /// The keys of all objects in a folder and its subfolders, in any order. `prefix` has no
+    /// The keys of all objects under an object prefix, at any depth, in any order. `prefix` has no
     /// trailing `/`.
     fn list<'a>(&'a self, prefix: &'a str) -> BucketFuture<'a, Vec<String>>;
 }
@@ -44,8 +44,8 @@ impl BucketError {
     }
 }
 
-/// The folder with a partition's objects. Manifests name objects relative to it, so a copy of the
-/// folder is a copy of the log.
+/// The object prefix of a partition's objects. Manifests name objects relative to it, so a copy of the
+/// prefix is a copy of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObjectPrefix(String);
 
@@ -54,7 +54,7 @@ impl ObjectPrefix {
         ObjectPrefix(format!("{}/{}", ObjectPrefix::path_of_topic(cluster_id, at.topic_id), at.partition))
     }
 
-    /// The path above the folders of a topic's partitions.
+    /// The path above the object prefixes of a topic's partitions.
     pub fn path_of_topic(cluster_id: &str, topic_id: TopicId) -> String {
         format!("{cluster_id}/{topic_id}")
     }

@@ -139,7 +139,7 @@ pub(crate) fn offset_in(object: &str) -> Option<Offset> {
     object.split_once('-')?.0.parse().ok()
 }
 
-/// A name cannot lead out of its folder.
+/// A name cannot lead out of its object prefix.
 fn is_name(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_digit())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.'))

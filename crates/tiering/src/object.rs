@@ -7,7 +7,7 @@ use crate::manifest::{Manifest, Piece, Retired, manifest_object, offset_in};
 use crate::piece::{Aborted, Block, BlockEntry, PieceIndex};
 use crate::{Bucket, BucketError, ObjectPrefix};
 
-/// Something that a reader needs from a partition's folder.
+/// Something that a reader needs from a partition's object prefix.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
     object: String,

@@ -25,7 +25,7 @@ pub struct StoredLog<'a> {
     manifests: Vec<String>,
 }
 
-/// The folder that a log is restored into.
+/// The directory that a log is restored into.
 #[derive(Debug)]
 pub struct Destination<'a> {
     pub bucket: &'a dyn Bucket,
@@ -135,7 +135,7 @@ impl<'a> StoredLog<'a> {
         copy_to: Option<&Destination<'_>>,
     ) -> Result<Bytes, BucketError> {
         let object = piece.log_object();
-        // A damaged copy is overwritten below.
+        // A corrupt copy is overwritten below.
         if let Some(to) = copy_to.filter(|to| to.present.contains(&to.prefix.key(&object)))
             && let Ok(batches) = self.check(piece, index, &to.bucket.get(&to.prefix.key(&object), None).await?)
         {

@@ -63,7 +63,7 @@ impl ServerTls {
         self.stores.reload_if_changed(settings)
     }
 
-    /// Why [`ServerTls::reload_if_changed`] would refuse these settings.
+    /// Why [`ServerTls::reload_if_changed`] would reject these settings.
     pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
         self.stores.replacement(settings).map(drop)
     }

@@ -110,7 +110,7 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// The keys that [`TlsSettings::read`] acts on or refuses. Those with `-D` are options of the JVM.
+    /// The keys that [`TlsSettings::read`] acts on or rejects. Those with `-D` are options of the JVM.
     pub const KEYS: &[&str] = &[
         KEYSTORE_LOCATION,
         KEYSTORE_PASSWORD,
@@ -173,7 +173,7 @@ impl TlsSettings {
     }
 
     /// Marks the settings of a listener to which other nodes connect with the same ones. Their
-    /// stores are not replaced by some that would refuse each other.
+    /// stores are not replaced by some that would reject each other.
     #[must_use]
     pub fn between_nodes(self) -> TlsSettings {
         TlsSettings { is_between_nodes: true, ..self }

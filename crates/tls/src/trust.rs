@@ -25,7 +25,7 @@ use crate::error::TlsError;
 use crate::provider::ring_provider;
 use crate::{path, restrictions};
 
-/// Java refuses handshake messages above 32 KiB. Without the list, clients choose for themselves.
+/// Java rejects handshake messages above 32 KiB. Without the list, clients choose for themselves.
 const MAX_HINT_BYTES: usize = 30_000;
 
 /// How extensions allow a certificate for one side of a connection.

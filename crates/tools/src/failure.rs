@@ -9,7 +9,7 @@ pub enum Failure {
     /// The arguments do not go together.
     #[error("{0}")]
     Usage(String),
-    /// The cluster refused or could not be reached.
+    /// The cluster rejected the request or could not be reached.
     #[error("{}", with_remedy(.0))]
     Client(#[from] ClientError),
     /// The configuration cannot start a node.
@@ -18,7 +18,7 @@ pub enum Failure {
     /// Object storage cannot be read or written.
     #[error("{0}")]
     Bucket(#[from] raftsman_tiering::BucketError),
-    /// The system refused something.
+    /// A system call failed.
     #[error("{what}: {error}")]
     System {
         /// What was tried.
@@ -56,7 +56,7 @@ fn similar_topic_setting(name: &str) -> Option<&'static str> {
 
 fn unreachable(servers: &str, cause: &str) -> String {
     let cause = cause.strip_prefix(&format!("connection to {servers}: ")).unwrap_or(cause);
-    // A node has answered, and the cause says what to do.
+    // A node has responded, and the cause says what to do.
     if is_tls_failure(cause) {
         return format!("cannot connect to {servers}: {cause}");
     }

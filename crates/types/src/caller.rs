@@ -2,7 +2,7 @@ use core::net::IpAddr;
 use std::fmt;
 use std::sync::Arc;
 
-/// Whose rights apply to a request.
+/// Whose permissions apply to a request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Principal {
     /// One of our nodes that acts on its own behalf. It may do everything, so no login yields it.

@@ -62,7 +62,7 @@ impl Nemesis<'_> {
         Ok(moves)
     }
 
-    /// Repeats the request until the cluster answers. That a move is over already is no error.
+    /// Repeats the request until the cluster responds. That a move is over already is no error.
     fn ask_for(&self, moves: &Moves) -> Result<(), String> {
         try_wait_until("the moves to be accepted", WAIT_TIMEOUT, || {
             self.runtime.block_on(self.client.alter_reassignments(moves)).is_ok_and(|results| {

@@ -18,7 +18,7 @@ pub struct Operator {
     pub requests: Requests,
     /// The second cluster, if links are among the operations.
     pub standby: Option<Requests>,
-    /// The folder of the [`Machines`].
+    /// The directory of the [`Machines`].
     pub directory: PathBuf,
     /// The model of each partition.
     pub topics: BTreeMap<Topic, Vec<Model>>,

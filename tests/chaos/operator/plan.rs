@@ -1,4 +1,4 @@
-//! Turns a seed into steps. A plan does not depend on what the cluster answers, so a seed always
+//! Turns a seed into steps. A plan does not depend on the cluster's responses, so a seed always
 //! gives the same steps.
 
 use rand::rngs::StdRng;

@@ -18,7 +18,7 @@ use super::model::{Content, Isolation, Records};
 /// The last version with topic names.
 const FETCH_VERSION: i16 = 12;
 const LIST_OFFSETS_VERSION: i16 = 3;
-/// The replica id for which followers answer ListOffsets.
+/// The replica id for which followers respond to ListOffsets.
 const DEBUGGING_REPLICA_ID: i32 = -2;
 const FETCH_BYTES: i32 = 1 << 20;
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);

@@ -9,7 +9,7 @@ use super::{TOPIC, configure_topic, create_topic, produce, run, stop, values, wa
 
 pub(super) const BACKUP: [&str; 2] = ["__cluster_metadata-0", "meta.properties"];
 
-/// Replaces a file or folder in `to` by that of the same name in `from`.
+/// Replaces a file or directory in `to` by that of the same name in `from`.
 pub(super) fn copy(name: &str, from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("a folder can be made");
     if to.join(name).is_dir() {

@@ -90,7 +90,7 @@ fn expect(address: SocketAddr, line: &str, body: &str, status: u16, words: &str)
     );
 }
 
-/// Sends a request from several clients at once. Each must get an answer other than an internal error.
+/// Sends a request from several clients at once. Each must get a response other than an internal error.
 fn flood(address: SocketAddr, line: &str, body: &str, clients: usize) {
     std::thread::scope(|scope| {
         for _ in 0..clients {

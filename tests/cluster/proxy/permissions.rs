@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::rig::{ProxyClient, records, values};
 
-/// The routes that answer a user without rights.
+/// The routes that serve a user without permissions.
 const OPEN: [&str; 6] =
     ["/", "/brokers", "/topics", "/v3/clusters", "/v3/clusters/:cluster", "/v3/clusters/:cluster/topics"];
 

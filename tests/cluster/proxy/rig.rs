@@ -78,7 +78,7 @@ impl ProxyClient {
         self.succeed("POST", path, &body.to_string())
     }
 
-    /// The `error_code` of the answer, or else its status.
+    /// The `error_code` of the response, or else its status.
     pub fn code(&self, method: &str, path: &str, body: &str) -> u64 {
         let (status, response) = self.ask(method, path, body);
         response["error_code"].as_u64().unwrap_or(status.into())

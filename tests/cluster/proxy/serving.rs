@@ -103,7 +103,7 @@ fn no_record_fails_because_of_its_neighbors(proxy: &ProxyClient) {
     let mut list: Vec<_> = (0..100).map(|n| json!({ "key": n, "value": n })).collect();
     list.insert(50, json!({ "key": "x".repeat(600) }));
     assert_eq!(proxy.post("/topics/strict", &json!({ "records": list }))["offsets"][50]["error_code"], 413);
-    // A compacted topic refuses the records without a key.
+    // A compacted topic rejects the records without a key.
     let pair = |n| format!(r#"{{}}{{"key":{0},"value":{0}}}"#, json!({ "type": "JSON", "data": n }));
     let lines = proxy.succeed("POST", &format!("{topics}/strict/records"), &(100..105).map(pair).collect::<String>());
     assert_eq!(lines.as_str().map(|text| text.matches(r#""error_code":422"#).count()), Some(5), "{lines}");
@@ -142,7 +142,7 @@ fn no_record_is_skipped(proxy: &ProxyClient) {
     proxy.post("/topics/steps", &records([1, 2, 3]));
     proxy.in_format("string").post("/topics/steps", &records(["no JSON", "5"]));
     assert_eq!(proxy.with_header("User-Agent: Mozilla/5.0 Gecko/20100101").code("GET", &reading, ""), 403);
-    // This answer is made, and its body is never sent.
+    // This response is made, and its body is never sent.
     proxy.succeed("HEAD", &format!("{reading}?timeout=60000"), "");
     assert_eq!(values(&proxy.read(&instance, 1, 1)), [1]);
     assert_eq!(values(&proxy.read(&instance, 1_000, 2)), [2, 3]);

@@ -30,7 +30,7 @@ fn register_until(is_over: &AtomicBool, client: usize, nodes: &[SocketAddr], ack
         let path = format!("/subjects/{name}/versions");
         let id = match ask(nodes[turn % nodes.len()], JSON, "POST", &path, &record_named(&name)) {
             Ok((200, response)) if response.is_object() => response["id"].as_i64().expect("an id"),
-            // The node is dead, or was killed in the middle of its answer.
+            // The node is dead, or was killed in the middle of its response.
             Ok((200 | 500, _)) | Err(_) => continue,
             Ok(other) => panic!("{name} is refused: {other:?}"),
         };

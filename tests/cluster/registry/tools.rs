@@ -15,7 +15,7 @@ const PARCEL: &str = "syntax = \"proto3\"; package shop; message Label { string 
 const NOTE: &str = r#"{"title":"Note","type":"object","properties":{"n":{"type":"integer"}}}"#;
 const ANNS_ORDER: &str = r#"{"customer":{"name":"Änn"}}"#;
 
-/// A closed node, and a folder with schemas and with properties for the node and its registry.
+/// A secured node, and a directory with schemas and with properties for the node and its registry.
 struct Desk {
     cluster: ProcessCluster,
     directory: TempDir,
@@ -33,7 +33,7 @@ impl Desk {
         node.set("listener.name.registry.ssl.keystore.location", &keystore.display().to_string());
         cluster.start_nodes();
         let Password { user, secret, .. } = Password::of(Protection::ADMINISTRATOR, None);
-        // The first URL is the port for Kafka's clients, which gives no answer to HTTP.
+        // The first URL is the port for Kafka's clients, which does not respond to HTTP.
         let registry = format!(
             "schema.registry.url=http://{kafka},https://{address}\nbasic.auth.credentials.source=USER_INFO\n\
              basic.auth.user.info={user}:{secret}\nschema.registry.ssl.truststore.type=PEM\n\

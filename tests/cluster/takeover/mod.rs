@@ -42,7 +42,7 @@ fn metadata_directory(node: &ProcessNode) -> PathBuf {
     node.data().join("__cluster_metadata-0")
 }
 
-/// Whether Kafka refuses to start on the node's directory.
+/// Whether Kafka fails to start on the node's directory.
 fn is_marked(node: &ProcessNode) -> bool {
     let identity = fs::read_to_string(node.data().join("meta.properties")).expect("the directory is formatted");
     !identity.contains("version=1\n")

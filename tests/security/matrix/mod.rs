@@ -1,7 +1,7 @@
 //! Every client on every kind of listener with every mechanism that it has. In each case it writes
-//! a record and reads it in a group, or is refused.
+//! a record and reads it in a group, or is rejected.
 //!
-//! [`node`] has the listeners and the cases, and [`clients`] runs them. The folders have the
+//! [`node`] has the listeners and the cases, and [`clients`] runs them. The directories have the
 //! programs for clients in other languages.
 
 mod case;
@@ -14,7 +14,7 @@ use case::{Case, Expected};
 use node::MatrixNode;
 pub use node::create_delegation_token;
 
-/// Words with which a client reports each kind of refusal. None of them is about a timeout.
+/// Words with which a client reports each kind of rejection. None of them is about a timeout.
 struct Rejections {
     auth: &'static str,
     expired_certificate: &'static str,
@@ -104,7 +104,7 @@ fn franz_go() {
     check(|_| true, clients::franz_go, &rejections);
 }
 
-/// Debian's kcat has a librdkafka before 2.6.1, whose SCRAM nonce Kafka 4 refuses.
+/// Debian's kcat has a librdkafka before 2.6.1, whose SCRAM nonce Kafka 4 rejects the request.
 #[test]
 #[ignore = "needs kcat"]
 fn kcat() {

@@ -1,4 +1,4 @@
-//! `cargo xtask dist`: makes the packages, and tries each as an ordinary user in an empty folder.
+//! `cargo xtask dist`: makes the packages, and tries each as an ordinary user in an empty directory.
 
 mod compress;
 mod debian;
@@ -133,7 +133,7 @@ impl Product {
         printed(&self.program, &["completion", shell])
     }
 
-    /// The commented `server.properties`, with this folder for the data.
+    /// The commented `server.properties`, with this directory for the data.
     fn properties(&self, data: &str) -> io::Result<String> {
         let text = fs::read_to_string(root().join("deploy/config/server.properties"))?;
         let (before, after) = ("log.dirs=/var/lib/raftsman\n", format!("log.dirs={data}\n"));
@@ -148,7 +148,7 @@ impl Product {
         let mut tree = Tree::default();
         tree.copy(&root().join("bin"), "bin")?;
         tree.file("bin/raftsman", self.binary.as_slice(), 0o755);
-        // Any user can create this folder. Unlike Kafka's default in /tmp, it survives a reboot.
+        // Any user can create this directory. Unlike Kafka's default in /tmp, it survives a reboot.
         tree.file("config/server.properties", self.properties("raftsman-data/server")?, 0o644);
         tree.file("share/raftsman.1", self.manual.as_slice(), 0o644);
         for (shell, name) in [("bash", "raftsman.bash"), ("zsh", "_raftsman"), ("fish", "raftsman.fish")] {

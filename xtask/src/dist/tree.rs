@@ -24,7 +24,7 @@ impl Tree {
         self.add(path, Entry::File { bytes: bytes.into(), mode });
     }
 
-    /// Adds a folder. The parents of any entry are added automatically.
+    /// Adds a directory. The parents of any entry are added automatically.
     pub(super) fn directory(&mut self, path: &str, mode: u32) {
         self.add(path, Entry::Directory(mode));
     }
@@ -40,7 +40,7 @@ impl Tree {
         self.entries.insert(path.to_owned(), entry);
     }
 
-    /// The files with their contents and modes, without folders and links.
+    /// The files with their contents and modes, without directories and links.
     pub(super) fn files(&self) -> impl Iterator<Item = (&str, &[u8], u32)> {
         self.entries.iter().filter_map(|(path, entry)| match entry {
             Entry::File { bytes, mode } => Some((path.as_str(), bytes.as_slice(), *mode)),
@@ -92,7 +92,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Adds everything below a folder on the disk, with its modes.
+    /// Adds everything below a directory on the disk, with its modes.
     pub(super) fn copy(&mut self, directory: &Path, into: &str) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
         for entry in fs::read_dir(directory)? {

@@ -1,4 +1,4 @@
-//! Tries a package: an ordinary user unpacks it in an empty folder, starts a node, writes a record
+//! Tries a package: an ordinary user unpacks it in an empty directory, starts a node, writes a record
 //! and reads it.
 
 use std::path::Path;

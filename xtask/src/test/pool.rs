@@ -1,4 +1,4 @@
-//! Runs tests side by side, each in a process group and a temporary folder of its own.
+//! Runs tests side by side, each in a process group and a temporary directory of its own.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -37,11 +37,11 @@ const IMPURE: &[&str] = &[
     "thread_rng",
 ];
 
-/// Names that may occur only in one folder.
+/// Names that may occur only in one directory.
 const ONLY_IN: &[(&str, &str)] =
     &[("openraft::", "crates/controller/src/raft"), ("sled::", "crates/controller/src/raft")];
 
-/// Finds impure names in pure code, and names outside of the folder that they are limited to.
+/// Finds impure names in pure code, and names outside of the directory that they are limited to.
 pub fn check(files: &[SourceFile]) -> Vec<String> {
     let mut findings = Vec::new();
     for file in files.iter().filter(|f| f.path.starts_with("crates/")) {

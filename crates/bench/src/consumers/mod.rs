@@ -56,7 +56,7 @@ impl Member {
         Ok(Member { connection, next, owned: BTreeSet::new() })
     }
 
-    /// Sends a heartbeat and takes the partitions of the answer. Returns the time until the next
+    /// Sends a heartbeat and takes the partitions of the response. Returns the time until the next
     /// one.
     async fn beat(&mut self) -> Result<Duration, ClientError> {
         let response = loop {

@@ -74,7 +74,7 @@ impl Member {
         Member { kind, group, id, epoch: JOINS, topic: topic.into(), partitions: None, tasks: None }
     }
 
-    /// Sends a heartbeat. Returns whether the answer had news.
+    /// Sends a heartbeat. Returns whether the response had changes.
     pub fn beat(&mut self, trial: &Trial) -> Result<bool> {
         let (group_id, member_id, member_epoch) = (self.group.clone(), self.id.clone(), self.epoch);
         let joins = member_epoch == JOINS;

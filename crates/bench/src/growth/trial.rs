@@ -58,7 +58,7 @@ pub struct Measured {
     pub micros: f64,
 }
 
-/// An answer that has not been waited for.
+/// A response that has not been waited for.
 pub type Pending<R> = JoinHandle<Result<<R as Request>::Response, ClientError>>;
 
 /// A cluster of one size, and what was measured on it. Requests go to its first node.
@@ -92,12 +92,12 @@ impl Trial {
         connect(&self.runtime, self.address)
     }
 
-    /// Sends a request and waits for the answer. Any error code in it is a failure.
+    /// Sends a request and waits for the response. Any error code in it is a failure.
     pub fn ask<R: Request>(&self, request: &R, version: i16) -> Result<R::Response> {
         Ok(self.runtime.block_on(ask(&self.connection, request, version))?)
     }
 
-    /// Sends many requests without waiting for each answer.
+    /// Sends many requests without waiting for each response.
     pub fn ask_all<R>(&self, requests: impl IntoIterator<Item = R>, version: i16) -> Result<Vec<R::Response>>
     where
         R: Request<Response: Send> + Send + Sync + 'static,
@@ -159,7 +159,7 @@ impl Trial {
         })
     }
 
-    /// The time includes what the nodes do in the background after their answers.
+    /// The time includes what the nodes do in the background after their responses.
     fn measure<T>(
         &self,
         what: &str,
@@ -211,7 +211,7 @@ async fn ask<R: Request>(connection: &Connection, request: &R, version: i16) -> 
         let mut error = None;
         response.visit_errors(&mut |code| error = error.or((code != 0).then(|| ErrorCode::from_code(code))));
         match error {
-            // The answer of a classic group's first join has the member's id.
+            // The response to a classic group's first join has the member's id.
             None | Some(ErrorCode::MemberIdRequired) => return Ok(response),
             Some(
                 ErrorCode::NotCoordinator

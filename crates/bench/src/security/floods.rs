@@ -153,7 +153,7 @@ impl Flood {
         Ok(connections.get() / began.elapsed().as_secs_f64())
     }
 
-    /// One connection, to its end. Whether the node refuses it makes no difference to an attacker.
+    /// One connection, to its end. Whether the node rejects it makes no difference to an attacker.
     async fn visit(self, address: SocketAddr, options: &ClientOptions) {
         if let Flood::Silent = self {
             if let Ok(mut stream) = TcpStream::connect(address).await {

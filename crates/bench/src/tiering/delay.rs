@@ -31,7 +31,7 @@ fn join(client: TcpStream, server: TcpStream, delay: Duration) -> io::Result<()>
     Ok(())
 }
 
-/// Clients wait for an answer before their next request, so a request is at the start of a read.
+/// Clients wait for a response before their next request, so a request is at the start of a read.
 fn forward(mut from: TcpStream, mut to: TcpStream, delay: Duration) {
     let mut buffer = vec![0; BUFFER_BYTES];
     while let Ok(count @ 1..) = from.read(&mut buffer) {

@@ -139,7 +139,7 @@ fn font(size: u32) -> TextStyle<'static> {
     ("sans-serif", size).into_font().color(&INK)
 }
 
-/// From the least value to the greatest, with this factor of room on both sides.
+/// From the least value to the greatest, with this factor of margin on both sides.
 fn range_of(values: &[f64], space: f64) -> Range<f64> {
     values.iter().copied().fold(f64::MAX, f64::min) / space..values.iter().copied().fold(0.0, f64::max) * space
 }

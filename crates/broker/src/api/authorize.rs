@@ -14,8 +14,8 @@ pub(super) trait Rejectable: Request {
     fn rejection(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;
 }
 
-/// Implements [`Rejectable`]. Takes the request, its resource with the field that names it, and
-/// either the response with its fields besides `error_code`, or an expression that makes it.
+/// Implements [`Rejectable`]. The arguments are the request type, the resource type with the field that holds the
+/// resource name, and the error response. The response is either a struct literal without `error_code`, or a closure.
 macro_rules! rejectable {
     ($request:ty, $resource:ident $(($name:ident))?, $response:ident { $($field:ident: $value:expr),* }) => {
         rejectable!($request, $resource $(($name))?, |_request, _version, error| {
@@ -41,7 +41,7 @@ pub(super) use rejectable;
 /// Kafka's message for CLUSTER_AUTHORIZATION_FAILED.
 pub(super) const CLUSTER_REJECTION: &str = "Cluster authorization failed.";
 
-/// Kafka's message for a group that is not described because of its topics.
+/// Kafka's error message for a group that uses topics that the client may not describe.
 pub(super) const HIDDEN_TOPICS: &str =
     "The group has described topic(s) that the client is not authorized to describe.";
 
@@ -62,7 +62,7 @@ impl<S: Node> Context<S> {
         self.run_authorizer(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
     }
 
-    /// Whether the caller has one of two permissions. A denial is logged for the second.
+    /// Whether the caller has either permission. If the caller has neither, a denial of `second` is logged.
     pub fn is_authorized_by_either(&self, first: (Operation, Resource<'_>), second: (Operation, Resource<'_>)) -> bool {
         self.assert_declared(first.0, first.1.resource_type());
         self.assert_declared(second.0, second.1.resource_type());

@@ -40,7 +40,7 @@ impl<'a> ClusterView<'a> {
         self.image.brokers.values().filter_map(|broker| self.endpoint(broker))
     }
 
-    /// The brokers that a client cannot use now.
+    /// Returns the fenced brokers, with their addresses on the client's listener.
     pub(crate) fn fenced_brokers(&self) -> impl Iterator<Item = (&'a BrokerRegistration, &'a Listener)> + '_ {
         let fenced = self.image.brokers.values().filter(|broker| !self.is_alive(broker.id));
         fenced.filter_map(|broker| Some((&**broker, broker.listener(&self.listener)?)))

@@ -98,11 +98,10 @@ pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> S
     }
 }
 
-/// The caller whose permissions apply to a request.
+/// Returns the caller whose permissions apply to a request. This is the impersonated user if the client id names one.
 ///
 /// # Errors
-/// The client id names a user, and the connection is not that of a broker, or the request is none of
-/// the console's.
+/// The client id names a user, but the connection is not from a broker or the API does not allow impersonation.
 pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, CloseReason> {
     let authorizer = &state.config.authorizer;
     let named = caller.client_id.as_deref().and_then(parse);

@@ -19,8 +19,7 @@ use crate::share::{ShareConnection, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::ReplicaManager;
 
-/// What every handler gets besides its request. `S` is the node that serves it: a broker, or a
-/// controller.
+/// The context passed to every request handler. `S` is the state of the broker or controller that serves the request.
 pub struct Context<S = BrokerState> {
     pub caller: Caller,
     /// The permissions that the API's registry entry declares.
@@ -28,7 +27,7 @@ pub struct Context<S = BrokerState> {
     pub peer: Arc<Peer>,
     /// The name and version of the client's software, if the client sent them in ApiVersions.
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
-    /// The connection's produce requests.
+    /// The state shared by the connection's produce requests.
     pub produced: Arc<ProduceHistory>,
     /// The connection's share sessions.
     pub share: Arc<ShareConnection>,
@@ -42,7 +41,7 @@ impl Context {
         crate::audit::write(self.authorizer(), &self.caller, "changed", change);
     }
 
-    /// The client of this request, as coordinators know it.
+    /// Returns the request version, client id and client host to pass to a coordinator.
     pub fn request_context(&self, version: i16) -> RequestContext {
         RequestContext {
             version,
@@ -69,11 +68,11 @@ pub struct BrokerState {
     /// The metrics that clients report.
     pub client_metrics: ClientMetrics,
     pub coordinator: CoordinatorService,
-    /// Coordinates transactions, and asks other brokers about those that they coordinate.
+    /// The transaction coordinator. It also sends requests to the transaction coordinators on other brokers.
     pub transactions: TransactionService,
     /// Writes markers that end transactions.
     pub markers: MarkerWriter,
-    /// Stores the state of share groups, and asks other brokers for the state that they store.
+    /// The share coordinator. It also sends requests to the share coordinators on other brokers.
     pub share_states: ShareStateService,
     /// The share groups' state of the partitions that this broker leads.
     pub share: ShareService,

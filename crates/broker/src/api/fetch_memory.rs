@@ -1,16 +1,17 @@
-//! Waits for the response budget, for Fetch and ShareFetch.
+//! Lets Fetch and ShareFetch requests wait until memory is available for their responses.
 
 use std::time::Duration;
 
 use raftsman_net::Reservation;
 use tokio::time::Instant;
 
-/// How long a fetch may wait for memory beyond its own deadline. With only that deadline, it would
-/// keep losing its place in the queue. This is longer than closing a stalled connection takes, and
+/// How long a fetch may wait for memory beyond its own deadline. Without the extra time, a client's fetches would keep
+/// timing out and rejoining the back of the queue. The value is longer than it takes to close a stalled connection, and
 /// shorter than the request timeouts of clients.
 const GRACE: Duration = Duration::from_secs(8);
 
-/// Waits until memory is reserved. Returns false if the client has to get an empty response first.
+/// Waits until memory is reserved and returns true. Returns false on timeout, and the client then gets an empty
+/// response.
 pub(crate) async fn await_memory(memory: &mut Reservation, deadline: Instant) -> bool {
     let until = deadline + GRACE;
     Instant::now() < until && tokio::time::timeout_at(until, memory.wait()).await.is_ok()

@@ -10,7 +10,7 @@ pub struct HandlerResponse<R> {
     /// How long the client has to pause because it exceeded a quota. The response says so, and the
     /// connection is muted for that time.
     pub throttle: Duration,
-    /// The memory of the records in the response.
+    /// The memory reservation for the records in the response.
     pub memory: Option<Reservation>,
 }
 

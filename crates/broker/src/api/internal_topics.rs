@@ -14,10 +14,10 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 /// The minimum time between two log lines about a topic that cannot be created.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How long a request waits for the brokers of a new cluster, and for the topic. Some clients do not
-/// ask again.
+/// How long a request waits for enough brokers to register and for the internal topic to be created. The request waits
+/// rather than fails, because some clients do not retry.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before a topic that could not be created is asked for again.
+/// The backoff before retrying a failed topic creation.
 const RETRY: Duration = Duration::from_millis(250);
 
 /// A coordinator's internal topic.

@@ -1,10 +1,10 @@
-//! Waits until requests see metadata that this broker has already received.
+//! Delays responses until metadata that this broker has received is visible to request handlers.
 //!
-//! Replicas apply new metadata before requests see it, so for a moment they reject what Metadata
-//! still shows. A rejected client asks for metadata next. If that still contained a deleted topic,
-//! the client would not notice the deletion, continue at its old offsets after the topic is created
-//! again, and never see the records below them. If it named this broker as the leader, the client
-//! would come back; librdkafka would then not ask for metadata again for a second.
+//! Replicas apply new metadata before requests see it, so they may briefly reject a partition that Metadata responses
+//! still list. A rejected client asks for metadata next. If the response still contained a deleted topic, the client
+//! would not notice the deletion, continue at its old offsets after the topic is created again, and never see the
+//! records below them. If it named this broker as the leader, the client would come back; librdkafka would then not ask
+//! for metadata again for a second.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::{Context, Node};
 
-/// The longest time that a rejection is delayed. It usually takes milliseconds until requests see the same metadata as
-/// the replicas.
+/// Returns how long a response with this error may wait for new metadata to be published, or `None` if it does not
+/// wait. Publishing usually takes milliseconds.
 fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     match rejection {
         ErrorCode::UnknownTopicOrPartition => Some(Duration::from_secs(5)),
@@ -28,8 +28,8 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
 /// just stopped and this one takes over hundreds of partitions.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Waits until requests see the topics, and their partitions, as this broker has received them. A
-/// client that has just created them through another broker would not find them otherwise.
+/// Waits until the published metadata includes the given topics and partitions, if this broker has already received
+/// them. Otherwise a client that has just created them through another broker would not find them.
 pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option<Str>, TopicId)]) {
     let seen = ctx.state.metadata().load();
     let received = ctx.state.metadata().received();
@@ -42,7 +42,8 @@ pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option
     }
 }
 
-/// Delays a response with these error codes until requests see the metadata that the replicas have applied.
+/// If any of `outcomes` may result from a metadata change, waits until the metadata that the replicas have applied is
+/// visible to request handlers.
 pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item = ErrorCode>) {
     let Some(max_wait) = outcomes.filter_map(max_wait).max() else { return };
     let version = ctx.state.replicas.metadata_version();

@@ -6,8 +6,7 @@ use crate::cluster::{ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
 
-/// What a node's broker and its controller have in common. Handlers that need only this can serve
-/// both.
+/// The interface shared by brokers and controllers. A handler that needs only this trait can run on either.
 pub trait Node {
     /// Whether this is a controller's listener.
     fn is_controller(&self) -> bool {
@@ -15,12 +14,12 @@ pub trait Node {
     }
     fn config(&self) -> &BrokerConfig;
     fn metadata(&self) -> &MetadataCache;
-    /// Sends requests to the active controller.
+    /// Returns the client that sends requests to the active controller.
     fn controller(&self) -> &ControllerClient;
     /// The cluster's id, once it is known.
     fn cluster_id(&self) -> Option<Arc<str>>;
     /// The APIs that this listener serves, with their lowest and highest versions.
     fn apis(&self) -> Vec<(ApiKey, i16, i16)>;
-    /// Counts the requests that this listener serves.
+    /// Returns the request metrics of this listener.
     fn requests(&self) -> &RequestMetrics;
 }

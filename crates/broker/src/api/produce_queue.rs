@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::schemas::validation::KnownSchemas;
 
-/// What a connection remembers of its produce requests.
+/// The state shared by all produce requests of one connection.
 #[derive(Default)]
 pub struct ProduceHistory {
     /// The rejected batches of idempotent producers, which they will send again.
@@ -31,7 +31,7 @@ pub struct ProduceQueue {
     turn: tokio::sync::Mutex<()>,
 }
 
-/// A request's turn to append, until it is dropped.
+/// A guard that lets one request append. The connection's later requests wait until the guard is dropped.
 pub struct AppendTurn<'a> {
     _turn: tokio::sync::MutexGuard<'a, ()>,
     _place: QueueSlot<'a>,
@@ -41,12 +41,12 @@ pub struct AppendTurn<'a> {
 struct QueueSlot<'a>(&'a AtomicUsize);
 
 impl ProduceQueue {
-    /// Whether no request waits or has its turn.
+    /// Whether no request holds or waits for an `AppendTurn`.
     pub fn is_empty(&self) -> bool {
         self.length.load(Ordering::Acquire) == 0
     }
 
-    /// Completes when all requests that called this before have appended.
+    /// Waits until all earlier callers have appended, and returns the guard that lets this request append.
     pub async fn turn(&self) -> AppendTurn<'_> {
         self.length.fetch_add(1, Ordering::AcqRel);
         let place = QueueSlot(&self.length);

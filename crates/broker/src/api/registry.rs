@@ -29,7 +29,7 @@ use crate::share::ShareConnection;
 /// not notice that its client has left, or that the quota has been raised.
 const MAX_MUTE: Duration = Duration::from_secs(300);
 
-/// An API as a listener of the node `S` serves it.
+/// An entry of the API table, with the supported versions and the handler. `S` is the broker or controller state.
 pub struct Api<S: 'static = BrokerState> {
     pub key: ApiKey,
     pub min_version: i16,
@@ -256,8 +256,8 @@ impl<S> Api<S> {
 
 type Handled = Result<HandlerResponse<Box<dyn AnyMessage>>, CloseReason>;
 
-/// As in Kafka, bytes after the request are ignored. They are released, so that the request is the only
-/// owner of its frame.
+/// Decodes a request body. As in Kafka, trailing bytes are ignored. They are dropped, so that the request holds the
+/// only references to its frame.
 pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, CloseReason> {
     contain("decoding a request", || R::decode(&mut body, version))?
         .map_err(|e| CloseReason::because(format!("a malformed {} request of version {version}: {e}", R::KEY)))
@@ -344,7 +344,7 @@ struct ClientConnection {
     produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
     quotas: ConnectionQuotas,
-    /// Whether the last request did not fit into `producer_byte_rate`.
+    /// Whether the last request was larger than the client's remaining `producer_byte_rate` quota.
     is_near_quota: bool,
 }
 
@@ -440,14 +440,15 @@ impl ConnectionDispatcher for ClientConnection {
         self.prepare(frame, caller, true)
     }
 
-    /// Applies no quotas. Otherwise an unauthenticated client could use up the quotas of any client id and fill the
-    /// table of meters, and all authentications would share the quota of `ANONYMOUS`.
+    /// Dispatches a request without applying quotas. Otherwise an unauthenticated client could use up the quotas of any
+    /// client id and fill the table of quota meters, and all authentications would share the quota of `ANONYMOUS`.
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }
 }
 
-/// A request in an unsupported version ends the connection. Only ApiVersions gets a response, in version 0 (KIP-511).
+/// Handles a request with an unsupported version by closing the connection. The exception is ApiVersions, which gets an
+/// error response in version 0 (KIP-511).
 pub(super) fn reject_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, CloseReason> {
     let key = api.key;
     let version = header.api_version;

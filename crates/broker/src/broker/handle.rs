@@ -20,7 +20,8 @@ const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a broker without a log directory keeps running, so that a heartbeat reports the failure.
+/// How long a broker keeps running after all its log directories have failed, so that a heartbeat can report the
+/// failure.
 const FAILURE_REPORT_TIME: Duration = Duration::from_secs(1);
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -29,13 +30,13 @@ const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Health {
     pub node_id: BrokerId,
     pub cluster_id: Option<Arc<str>>,
-    /// The epoch of the broker's registration; `BrokerEpoch::NONE` before the first.
+    /// The epoch of the broker's registration, or `BrokerEpoch::NONE` until the broker has registered.
     pub broker_epoch: BrokerEpoch,
     pub unfenced: bool,
     /// Whether the active controller responded within the session timeout.
     pub in_contact: bool,
     pub metadata_version: u64,
-    /// Why the broker can never be part of the cluster. The process should report this and exit.
+    /// The fatal error that keeps the broker out of the cluster, if any. The process should report it and exit.
     pub failure: Option<String>,
 }
 
@@ -102,7 +103,8 @@ impl BrokerHandle {
         }
     }
 
-    /// As in Kafka, a broker does not continue without any log directory (KIP-112).
+    /// Waits until all log directories have failed, and returns the error message. As in Kafka, the broker then shuts
+    /// down (KIP-112).
     async fn all_directories_failed(&self) -> String {
         let mut changes = self.state.broker_status.offline_directory_changes();
         let is_any_online = || self.state.replicas.directory_states().iter().any(|directory| !directory.is_offline);
@@ -136,8 +138,8 @@ impl BrokerHandle {
         self.parts.as_ref().map_or(Ok(()), |parts| parts.threads.reconfigure(network))
     }
 
-    /// Stops the broker. Returns whether its logs were closed cleanly. In a controlled shutdown the
-    /// controller first moves its leaderships, while it still serves.
+    /// Stops the broker. Returns whether its logs were closed cleanly. In a controlled shutdown the controller first
+    /// moves the broker's leaderships away, while the broker keeps serving requests.
     pub async fn shutdown(mut self, controlled: bool) -> bool {
         self.state.broker_status.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
@@ -149,8 +151,8 @@ impl BrokerHandle {
             if let Ok(stopped) = tokio::time::timeout(DISK_CHECK_INTERVAL, &mut stopping).await {
                 break stopped;
             }
-            // Heartbeats normally trigger the disk check, but have stopped. Without it, a hung directory would never be
-            // marked as failed.
+            // Check the disks here, because the heartbeats that normally trigger the check have stopped. Otherwise a
+            // hung directory would never be marked as failed.
             self.state.replicas.check_disks();
         };
         match stopped {
@@ -168,12 +170,12 @@ impl BrokerHandle {
         if self.state.broker_status.epoch() == BrokerEpoch::NONE {
             return;
         }
-        // With acks=1 the next leaders may not have the last records yet.
+        // Wait until records acknowledged with acks=1 are committed, so that the next leaders have them.
         let replicas = &self.state.replicas;
         let until = Instant::now() + COMMIT_TIMEOUT;
         join_all(replicas.partitions().into_iter().map(|at| replicas.wait_for_acked_commit(at, until))).await;
-        // The controller records the log directories' generations at shutdown. The timeout keeps a stalled disk from
-        // delaying the shutdown.
+        // Advance each log directory's generation counter, which the controller records at shutdown. The timeout keeps
+        // a stalled disk from delaying the shutdown.
         let replicas = replicas.clone();
         let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
         if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {

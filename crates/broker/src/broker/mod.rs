@@ -17,7 +17,7 @@ pub use start::metadata_is_current;
 use crate::config::BrokerConfig;
 use raftsman_replica::OpenError;
 
-/// A listener that is already bound. So port 0 and inherited sockets work too.
+/// A listener with its bound socket. The caller binds the socket, which allows port 0 and inherited sockets.
 pub struct BoundListener {
     pub name: Arc<str>,
     pub listener: ListeningSocket,
@@ -32,7 +32,7 @@ pub enum StartError {
     Directory { path: PathBuf, error: DirectoryError },
     #[error(transparent)]
     Replicas(#[from] OpenError),
-    /// The system provided no thread, event queue or socket.
+    /// The operating system failed to create a thread, an event queue or a socket.
     #[error("cannot allocate an operating system resource for the broker: {0}")]
     System(#[from] io::Error),
 }
@@ -45,7 +45,7 @@ impl Broker {
     /// [`BrokerHandle::wait_ready`].
     ///
     /// # Errors
-    /// [`StartError`]. Nothing is left running.
+    /// Returns a [`StartError`] if startup fails. No part of the broker is left running.
     pub fn start(config: BrokerConfig, listeners: Vec<BoundListener>) -> Result<BrokerHandle, StartError> {
         let directories = start::open_directories(&config)?;
         start::start(config, directories, listeners)
@@ -55,7 +55,7 @@ impl Broker {
     /// thereby locked.
     ///
     /// # Errors
-    /// [`StartError`]. Nothing is left running.
+    /// Returns a [`StartError`] if startup fails. No part of the broker is left running.
     pub fn start_in(
         config: BrokerConfig,
         directories: Vec<LogDirectory>,

@@ -28,7 +28,7 @@ impl Parts {
         // The sockets close first, so that peers and the controller notice immediately.
         self.opening.abort();
         self.threads.stop();
-        // This ends the session and the metadata stream, and then the publisher.
+        // Stopping this runtime ends the controller session and the metadata stream, which makes the publisher exit.
         self.lifecycle.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         if self.publisher.join().is_err() {
             tracing::error!("the metadata publisher thread panicked");

@@ -34,13 +34,13 @@ use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager};
 
-/// The most threads for replication streams, loading groups and timers. The default is half the
-/// number of processors. The tasks of a stream wake each other for every frame, which is cheapest
-/// on one thread. A higher `num.replica.fetchers` takes precedence.
+/// The maximum number of threads for replication streams, group loading and timers. The broker uses half the
+/// processors, up to this limit, unless `num.replica.fetchers` is higher. The limit is low because a stream's tasks
+/// wake each other for every frame, which is cheapest on one thread.
 const MAX_BACKGROUND_THREADS: usize = 4;
 
-/// The most tasks of a runtime that wait for disks at the same time, each with a block of 256 KiB
-/// or a group's log.
+/// The maximum number of concurrent blocking disk tasks per runtime. Each task holds a 256 KiB block or a group's log
+/// in memory.
 const MAX_DISK_READERS: usize = 32;
 
 /// Opens and thereby locks the configured log directories. Skips unusable directories, and fails if none is usable.
@@ -200,8 +200,7 @@ fn open_replicas(
 
 type Bound = Vec<(Arc<str>, std::net::SocketAddr)>;
 
-/// Returns for each listener a future that serves it once it is polled. Must be called within
-/// a runtime.
+/// Returns one future per listener, which accepts connections when polled. Must be called within a runtime.
 fn acceptors(
     state: &Arc<BrokerState>,
     listeners: Vec<BoundListener>,
@@ -230,8 +229,8 @@ fn acceptors(
     Ok((addresses, acceptors))
 }
 
-/// Becomes true when the broker's metadata has its own registration, and so every user that was
-/// created before its start. Must be called within a runtime.
+/// Returns a channel that becomes true once the broker's metadata contains its own registration. The metadata then also
+/// contains every user created before the broker started. Must be called within a runtime.
 pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
     let mut images = state.metadata.subscribe();
@@ -244,12 +243,12 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     is_current
 }
 
-/// How long clients wait in the sockets' queues until this broker is admitted. After that they are
-/// told to try other brokers.
+/// How long connections stay in the listen backlog at startup while this broker is still fenced. After that, their
+/// requests are rejected so that clients try other brokers.
 const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
-/// Accepts connections once this broker is admitted to the cluster, or has waited for a while: see
-/// `api::startup_gate`.
+/// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` handles
+/// requests that arrive before the broker is unfenced.
 async fn accept_when_admitted(
     acceptors: Vec<impl Future<Output = ()> + Send + 'static>,
     mut statuses: watch::Receiver<StatusSnapshot>,
@@ -270,11 +269,11 @@ async fn accept_when_admitted(
     accepting.join_all().await;
 }
 
-/// If a network thread does not respond for this long while a disk accepts no writes, it is stuck.
+/// A network thread counts as stuck if it is unresponsive for this long while a disk is stalled.
 const THREAD_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Replaces network threads that are stuck in a write. The metadata publisher may be blocked on the
-/// same replica. It is bypassed, so that leader changes and revoked ACLs still take effect.
+/// Replaces network threads that are stuck in a disk write. Also publishes new metadata directly, because the publisher
+/// thread may be blocked on the same replica, and leader changes and revoked ACLs must still take effect.
 async fn replace_stuck_network_threads(
     mut stuck_writes: watch::Receiver<bool>,
     metadata: MetadataCache,

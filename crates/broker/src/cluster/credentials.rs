@@ -14,7 +14,8 @@ pub struct MetadataCredentials {
 }
 
 impl MetadataCredentials {
-    /// Only delegation tokens issued under `token_key` are found, and none if there is no key.
+    /// Creates a credential lookup that finds only the delegation tokens issued under `token_key`. Without a key, it
+    /// finds no tokens.
     pub fn new(metadata: MetadataCache, token_key: Option<TokenKey>) -> MetadataCredentials {
         MetadataCredentials { metadata, token_key }
     }
@@ -37,8 +38,8 @@ impl Credentials for MetadataCredentials {
     }
 }
 
-/// Uses the lowest directory id of the first broker as the secret, because it is random and survives restarts and disk
-/// failures. Only DescribeQuorum reveals it, and requires the same permission as listing the users.
+/// Returns a secret that all nodes share: the lowest directory id of the first broker. That id is random and survives
+/// restarts and disk failures. Only DescribeQuorum reveals it, which requires the same permission as listing users.
 fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
     let broker = image.brokers.values().next()?;
     broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()

@@ -12,10 +12,10 @@ use tokio::sync::watch;
 #[derive(Clone)]
 pub struct MetadataCache {
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
-    /// See [`MetadataCache::quota_generation`]; 0 stands for `None`.
+    /// The value that [`MetadataCache::quota_generation`] returns, with `None` stored as 0.
     quota_generation: Arc<AtomicU64>,
     publishing: Arc<Mutex<()>>,
-    /// When each broker that is fenced now was lost.
+    /// The time at which each currently fenced broker failed. Controlled shutdowns are not recorded.
     lost_at: Arc<Mutex<HashMap<BrokerId, Instant>>>,
     /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
@@ -59,13 +59,13 @@ impl MetadataCache {
         self.received.get().map_or_else(|| self.load(), |images| images.borrow().clone())
     }
 
-    /// Receives newer images. May skip some.
+    /// Subscribes to published images. A slow receiver sees only the latest image.
     pub fn subscribe(&self) -> watch::Receiver<Arc<MetadataImage>> {
         self.image.subscribe()
     }
 
-    /// Replaces the image, unless requests see a later one. The publisher calls this after replicas
-    /// and coordinators have the image; only while a write is stuck is it called earlier.
+    /// Publishes `image` unless a newer image is already published. This normally happens after replicas and
+    /// coordinators have applied the image, but happens earlier while a disk write is stuck.
     pub(crate) fn publish_if_newer(&self, image: Arc<MetadataImage>) {
         let _one_at_a_time = self.publishing.lock();
         let shown = self.load();
@@ -74,7 +74,7 @@ impl MetadataCache {
         }
     }
 
-    /// Replaces the image.
+    /// Makes `image` the image that request handlers see.
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
         let mut other = image;
@@ -86,7 +86,7 @@ impl MetadataCache {
         });
     }
 
-    /// Whether the broker was lost within the last `lately`. Does not count controlled shutdowns.
+    /// Whether the broker was fenced less than `lately` ago, other than by a controlled shutdown.
     pub fn was_lost_within(&self, id: BrokerId, lately: Duration) -> bool {
         self.lost_at.lock().get(&id).is_some_and(|at| at.elapsed() < lately)
     }

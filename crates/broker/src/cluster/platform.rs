@@ -3,9 +3,8 @@
 use std::io;
 use std::process::Command;
 
-/// The id of the kernel's current boot. If a process restarts during the same boot, the page cache
-/// is still there, even after an unclean stop. Empty if the system does not provide it, which
-/// counts as a new boot each time.
+/// Returns the kernel's boot id. An unchanged id means that the page cache survived a restart of the process, even an
+/// unclean one. Returns an empty string if the system has no boot id, and every restart then counts as a reboot.
 pub fn kernel_boot_id() -> String {
     let id = if cfg!(target_os = "linux") {
         std::fs::read_to_string("/proc/sys/kernel/random/boot_id")

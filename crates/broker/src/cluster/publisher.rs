@@ -12,15 +12,15 @@ pub trait MetadataSubscriber: Send + Sync {
     fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>);
 }
 
-/// Passes each new image to all parts of the broker, and then shows it to requests. So a request
-/// sees no metadata that the replicas have not applied, unless a write is stuck.
+/// Passes each new image to the broker's components, and then makes it visible to request handlers. Handlers therefore
+/// see only metadata that the replicas have applied, except while a disk write is stuck.
 pub(crate) struct Publisher {
     cache: MetadataCache,
     subscribers: Vec<Arc<dyn MetadataSubscriber>>,
 }
 
 impl Publisher {
-    /// Passes images to `subscribers` in this order.
+    /// Creates a publisher that passes each image to `subscribers` in the given order.
     pub(crate) fn new(cache: MetadataCache, subscribers: Vec<Arc<dyn MetadataSubscriber>>) -> Publisher {
         Publisher { cache, subscribers }
     }

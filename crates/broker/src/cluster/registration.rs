@@ -26,7 +26,7 @@ pub(crate) struct Registration {
     pub(crate) min_insync_replicas: i32,
     /// Replicas found corrupt below their recovery point.
     pub(crate) corrupt: Vec<TopicIdPartition>,
-    /// `log.durability`.
+    /// The broker's `log.durability` setting.
     pub(crate) durability: Durability,
     /// Whether `server.properties` cordons all log directories.
     pub(crate) is_cordoned: bool,
@@ -72,7 +72,8 @@ impl Registration {
             boot_id: self.boot_id.clone(),
             clean_shutdown_epoch: if again { last_epoch.0 } else { self.clean_shutdown_epoch.0 },
             min_insync_replicas: self.min_insync_replicas,
-            // The controller has already been told about corrupt replicas, and they may have been repaired since.
+            // Replicas found corrupt at startup are reported only in the first registration, because they may have been
+            // repaired since.
             corrupt: if again { all(&missing.gone) } else { self.corrupt.iter().map(|at| (*at).into()).collect() },
             missing: all(&missing.unconfirmed),
             durability: pb::Durability::from(self.durability).into(),

@@ -1,5 +1,5 @@
-//! Reports to the controller which data of deleted topics has been removed, from disks and from
-//! object storage. A failed report is retried, because its cause stays in the metadata.
+//! Reports to the controller which data of deleted topics has been removed, from disks and from object storage. A
+//! failed report is retried, because the metadata still shows the removal as outstanding.
 
 use std::time::Duration;
 

@@ -24,13 +24,13 @@ const RETRY: Duration = Duration::from_millis(50);
 /// The backoff after an error that is unlikely to clear soon.
 const SLOW_RETRY: Duration = Duration::from_millis(500);
 
-/// The part of the broker that depends on the session: its replicas.
+/// The interface through which the controller session notifies and queries the broker's replicas.
 pub(crate) trait SessionObserver: Send + Sync {
-    /// This broker has a new epoch.
+    /// Called when this broker has registered and received a new epoch.
     fn on_registered(&self, epoch: BrokerEpoch);
-    /// The active controller responded to a heartbeat that was sent at `sent`.
+    /// Called when the active controller responds to a heartbeat that was sent at `sent`.
     fn on_controller_response(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
-    /// The active controller no longer knows this broker's registration. The broker is about to register again.
+    /// Called before the broker registers again because the active controller no longer knows its registration.
     fn on_deposed(&self);
     /// Whether this broker asks to be fenced, because a disk has stalled.
     fn wants_fence(&self) -> bool;
@@ -45,10 +45,10 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn missing(&self) -> MissingReplicas;
     /// The generations of the online log directories.
     fn generations(&self) -> Generations;
-    /// Whether an election waits for logs that were not reported yet.
+    /// Whether a leader election is waiting for this broker to report the state of its logs.
     fn has_log_reports(&self) -> bool;
     fn take_log_reports(&self) -> Vec<LogReport>;
-    /// A new stream begins, whose controller may lack the earlier log reports.
+    /// Queues the log reports again. Called for each new heartbeat stream, whose controller may not have received them.
     fn resend_log_reports(&self);
 }
 
@@ -61,8 +61,9 @@ const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 pub(super) struct DuplicateRejections(Option<(Instant, Instant)>);
 
 impl DuplicateRejections {
-    /// Records a rejection, and returns whether a live process must have this broker's id. A gap between rejections
-    /// restarts the measurement, because a newly active controller grants a full session even to a dead broker.
+    /// Records a rejection, and returns whether another live process evidently has this broker's id. A gap between
+    /// rejections restarts the measurement, because a newly active controller grants a full session even to a dead
+    /// broker.
     pub(super) fn proves_duplicate(&mut self, now: Instant, session: Duration) -> bool {
         let first = self.0.filter(|(_, last)| now - *last < RETRY + session).map_or(now, |(first, _)| first);
         self.0 = Some((first, now));
@@ -92,7 +93,7 @@ enum StreamEnd {
 }
 
 impl Session {
-    /// Runs until it is clear that this broker can never be part of the cluster; the reason is stored in
+    /// Maintains the session until a fatal error keeps this broker out of the cluster. Stores that error in
     /// `BrokerStatus`.
     pub(crate) async fn run(mut self) {
         loop {
@@ -124,8 +125,8 @@ impl Session {
                         ErrorCode::InconsistentClusterId | ErrorCode::UnsupportedVersion => {
                             return Err(reply.error_message);
                         }
-                        // The previous start of this node may still have a session, which ends soon
-                        // if that process is gone.
+                        // This node's previous process may still have a session, which expires soon if that process has
+                        // exited.
                         ErrorCode::DuplicateBrokerRegistration => {
                             if rejections.proves_duplicate(Instant::now(), self.session_timeout) {
                                 return Err(format!("node.id={}: {}", self.broker_status.node_id, reply.error_message));
@@ -243,12 +244,12 @@ impl Session {
                 due = ticks.tick() => {
                     scheduling_delay = Some(due.elapsed());
                     if due.elapsed() > self.session_timeout / 2 {
-                        // This process was paused. Responses may have arrived that are still unread.
+                        // This process was paused and may have unread responses, so restart the response timeout.
                         last_reply = Instant::now();
                     }
                 }
-                // A fenced broker is unfenced as soon as it has caught up, so it reports every version immediately.
-                // Controlled shutdowns of other brokers wait for a report, too.
+                // A fenced broker reports each new metadata version immediately, to be unfenced once it catches up. An
+                // unfenced broker reports it soon, because controlled shutdowns of other brokers wait for that.
                 Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced && !self.observer.has_log_reports() {
                     ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
                     continue;

@@ -19,7 +19,7 @@ pub struct BrokerStatus {
 /// The part of [`BrokerStatus`] that changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusSnapshot {
-    /// The epoch of the broker's registration; `BrokerEpoch::NONE` before the first.
+    /// The epoch of the broker's registration, or `BrokerEpoch::NONE` until the broker has registered.
     pub epoch: BrokerEpoch,
     /// Whether the broker may lead and follow partitions.
     pub unfenced: bool,
@@ -33,8 +33,7 @@ pub struct StatusSnapshot {
 }
 
 impl BrokerStatus {
-    /// A broker that has not registered yet. `cluster_id` comes from its `meta.properties`, if it
-    /// is there.
+    /// Creates the status of a broker that has not registered yet. `cluster_id` is the id in `meta.properties`, if any.
     pub fn new(node_id: BrokerId, incarnation: IncarnationId, cluster_id: Option<Arc<str>>) -> BrokerStatus {
         let status = StatusSnapshot {
             epoch: BrokerEpoch::NONE,
@@ -58,7 +57,7 @@ impl BrokerStatus {
         self.cluster_id.get().cloned()
     }
 
-    /// The epoch of the current registration; `BrokerEpoch::NONE` before the first.
+    /// Returns the epoch of the current registration, or `BrokerEpoch::NONE` until the broker has registered.
     pub fn epoch(&self) -> BrokerEpoch {
         self.status.borrow().epoch
     }

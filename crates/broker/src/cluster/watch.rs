@@ -14,7 +14,7 @@ use super::BrokerStatus;
 use super::controller::{AttemptError, Controllers, Purpose, classify};
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
-/// Parts of a snapshot and entries are much smaller than this.
+/// The maximum size of one metadata update. Snapshot chunks and log entries are much smaller than this.
 const MAX_UPDATE_BYTES: usize = 16 << 20;
 
 /// Follows the cluster's metadata: replays the stream of a controller and offers each new image.
@@ -48,7 +48,8 @@ enum WatchError {
 }
 
 impl MetadataWatch {
-    /// Starts without metadata. The receiver gets the newest image and may miss others.
+    /// Creates a watch that has no metadata yet. The returned receiver always sees the newest image, but may skip
+    /// intermediate images.
     pub(crate) fn new(
         controllers: Arc<Controllers>,
         broker_status: Arc<BrokerStatus>,
@@ -64,12 +65,12 @@ impl MetadataWatch {
         (watch, images)
     }
 
-    /// Returns only if a record arrives that this version does not know, because ignoring it would
-    /// be wrong. Returns the message with which the broker has to stop.
+    /// Follows the metadata until a record arrives that this version does not understand and must not ignore. Then
+    /// returns the error message with which the broker has to stop.
     pub(crate) async fn follow(mut self) -> String {
         let mut search = self.controllers.search();
         loop {
-            // Without metadata there is nothing else to do, so the search has no real deadline.
+            // The broker can do nothing without metadata, so the search for a controller has a very long deadline.
             let deadline = Instant::now() + Duration::from_secs(3600);
             let Some(address) = self.controllers.next_address(&mut search, deadline).await else {
                 return "no controller is configured: set controller.quorum.voters or controller.quorum.bootstrap.servers"
@@ -147,7 +148,7 @@ impl MetadataWatch {
         match update.update {
             Some(Update::Snapshot(part)) => self.take_snapshot_part(part).await,
             Some(Update::Batch(batch)) => self.replay(&MetadataEntry::try_from(&batch)?),
-            // An update from a newer version without known content must not be skipped.
+            // The update comes from a newer version and its content is unknown. Skipping it would be unsafe.
             None => Err(ConvertError::UnknownRecord.into()),
         }
     }

@@ -25,11 +25,11 @@ pub struct GroupConfig {
     pub offsets_retention_check_interval_ms: u64,
     /// `offsets.commit.timeout.ms`.
     pub offsets_commit_timeout_ms: u64,
-    /// `group.coordinator.rebalance.protocols`: whether it has `consumer`.
+    /// Whether `group.coordinator.rebalance.protocols` includes `consumer`.
     pub serves_consumer_groups: bool,
     /// Groups of the new protocol (`group.consumer.*`).
     pub consumer: ConsumerGroupConfig,
-    /// `group.coordinator.rebalance.protocols`: whether it has `streams`.
+    /// Whether `group.coordinator.rebalance.protocols` includes `streams`.
     pub serves_streams_groups: bool,
     /// Groups of Kafka Streams applications (`group.streams.*`).
     pub streams: StreamsGroupConfig,

@@ -8,7 +8,7 @@ pub struct MemoryBudgets {
     /// `queued.max.response.bytes`.
     pub responses: usize,
     pub recent_batches: usize,
-    /// Appends that are not written to their segments yet.
+    /// The memory for appended batches that have not been written to their segments yet.
     pub pending_appends: usize,
     /// `log.cleaner.dedupe.buffer.size`.
     pub compaction: usize,
@@ -18,7 +18,7 @@ pub struct MemoryBudgets {
     pub uploads: usize,
     /// The schema registry accepts no new schemas once the stored ones take this much memory.
     pub schemas: usize,
-    /// Unread responses of the console, the schema registry and the REST proxy.
+    /// The memory for responses of the console, the schema registry and the REST proxy that clients have not read yet.
     pub http_responses: usize,
     pub proxy_requests: usize,
 }
@@ -31,7 +31,8 @@ impl MemoryBudgets {
     pub const MAX_HTTP_RESPONSES: usize = 128 * MIB;
     pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
-    /// The defaults for a memory limit. From 512 MiB on, they add up to at most 15/16 of it.
+    /// Returns the default budgets for a memory limit. If the limit is at least 512 MiB, the budgets add up to at most
+    /// 15/16 of the limit.
     pub fn within(limit: Option<usize>) -> MemoryBudgets {
         let part = |divisor: usize, min_mib: usize, max_mib: usize| {
             limit.map_or(max_mib * MIB, |limit| (limit / divisor).clamp(min_mib * MIB, max_mib * MIB))

@@ -49,7 +49,7 @@ pub struct BrokerConfig {
     pub controller_endpoints: Vec<(String, u16)>,
     /// `log.dirs`. The server has formatted them; the broker locks them.
     pub log_dirs: Vec<PathBuf>,
-    /// `num.replica.alter.log.dirs.threads`. As many as there are log directories if `None`.
+    /// `num.replica.alter.log.dirs.threads`. `None` means one thread per log directory.
     pub mover_threads: Option<usize>,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
@@ -79,7 +79,7 @@ pub struct BrokerConfig {
     pub num_partitions: i32,
     /// `default.replication.factor`, with the same precedence as `num_partitions`.
     pub default_replication_factor: i16,
-    /// `min.insync.replicas`: enters the metadata with the first registration of a cluster.
+    /// `min.insync.replicas`. The value is stored in the metadata when the cluster's first broker registers.
     pub min_insync_replicas: i32,
     /// `message.max.bytes`.
     pub message_max_bytes: usize,
@@ -126,7 +126,7 @@ pub struct BrokerConfig {
     pub loggers: Arc<dyn Loggers>,
     /// Validates dynamic keystore changes. With `None`, every change is accepted.
     pub stores: Option<Arc<dyn Stores>>,
-    /// `None` without `remote.log.storage.system.enable`.
+    /// The tiered storage settings, or `None` if `remote.log.storage.system.enable` is off.
     pub remote: Option<RemoteConfig>,
 }
 
@@ -139,7 +139,7 @@ impl Default for BrokerConfig {
 }
 
 impl BrokerConfig {
-    /// The default of every setting but the authorizer.
+    /// Creates a configuration with the given authorizer and the default of every other setting.
     pub fn new(authorizer: Authorizer) -> BrokerConfig {
         BrokerConfig {
             authorizer,

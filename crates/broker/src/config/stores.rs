@@ -7,7 +7,8 @@ use raftsman_types::BrokerId;
 
 /// The keystores and truststores of a node's listeners.
 pub trait Stores: Debug + Send + Sync {
-    /// Validates the files that these [`altered_stores`] refer to, for the listeners of the settings in `named`.
+    /// Validates the keystore and truststore files that `altered`, a result of [`altered_stores`], refers to. Only the
+    /// listeners that have a setting in `named` are checked.
     ///
     /// # Errors
     /// The reason why the new stores cannot replace the current stores.

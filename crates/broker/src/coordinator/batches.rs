@@ -12,14 +12,14 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchBuilder, Compression, DEFAULT_MA
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, WallTime};
 
-/// The most bytes of a record in a batch besides its key and value.
+/// The maximum encoded size of a record in a batch, excluding its key and value.
 const RECORD_OVERHEAD: usize = 32;
 
-/// What the log of a coordinator's topic accepts, in bytes.
+/// The size limits, in bytes, for writes to a coordinator's topic.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     pub batch: usize,
-    /// One append has to fit into a segment.
+    /// The maximum size of one append, which has to fit into a segment.
     pub append: usize,
 }
 
@@ -36,13 +36,13 @@ impl Limits {
         Limits { batch: batch.min(append), append }
     }
 
-    /// The most bytes of one record's key and value.
+    /// Returns the maximum combined size of one record's key and value.
     pub fn record(self) -> usize {
         self.batch.saturating_sub(BATCH_HEADER_BYTES + RECORD_OVERHEAD)
     }
 }
 
-/// Why none of a step's records is written.
+/// Why the records of a state machine step cannot be written. None of them reaches the log.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unwritable {
     #[error(transparent)]

@@ -13,8 +13,8 @@ use raftsman_replica::{
 
 /// The operations that coordinators need from this broker's replicas. Tests substitute their own implementation.
 pub(crate) trait CoordinatorLog: Send + Sync + 'static {
-    /// Appends one batch at the end of the log, if this broker leads in this epoch; the in-sync replicas must be enough
-    /// for acks=all.
+    /// Appends one batch to the log. Fails unless this broker leads the partition in `leader_epoch` and there are
+    /// enough in-sync replicas for acks=all.
     fn append(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch, batch: Bytes) -> Result<Appended, AppendError>;
 
     /// Appends the marker that ends a producer's transaction, under the same conditions as `append`.
@@ -34,7 +34,7 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
         timeout: Duration,
     ) -> BoxFuture<'static, Result<(), AppendError>>;
 
-    /// Reads committed batches from an offset on, at least one if there is one.
+    /// Reads committed batches starting at an offset. Returns at least one batch if any is available.
     fn read(
         &self,
         at: TopicIdPartition,
@@ -49,9 +49,9 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
     /// The current state of the local replica.
     fn state(&self, at: TopicIdPartition) -> Option<PartitionState>;
 
-    /// Completes when the followers have confirmed that this broker still leads. Without contact to
-    /// controllers, it may have been replaced within the last session. `None` if there is nothing
-    /// to wait for.
+    /// Returns a future that completes when the followers have confirmed that this broker still leads the partition, or
+    /// `None` if no confirmation is needed. A broker that has lost contact with the controllers needs the confirmation,
+    /// because another leader may have been elected.
     fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<BoxFuture<'static, ()>> {
         let _ = at;
         None
@@ -128,7 +128,7 @@ impl CoordinatorLog for ReplicaManager {
     }
 
     fn is_serving(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> bool {
-        // The call succeeds only on a leader that may serve; its result does not matter.
+        // This lookup succeeds only on a leader that may serve requests. The returned offset does not matter.
         self.offset_for_leader_epoch(at, Some(leader_epoch), leader_epoch).is_ok()
     }
 }

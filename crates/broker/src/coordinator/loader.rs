@@ -15,11 +15,11 @@ use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use raftsman_replica::{AppendError, FetchError, ReplicaRole};
 
-/// Bytes of one read (`offsets.load.buffer.size`).
+/// The size of each read while a partition is loaded (`offsets.load.buffer.size`).
 const READ_BYTES: usize = 5 << 20;
 /// The pause before a failed load is tried again.
 pub(super) const RETRY: Duration = Duration::from_millis(200);
-/// How long one wait for the commit of earlier records lasts.
+/// The timeout of each wait for the log's existing records to be committed before they are loaded.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
 
 /// Why a partition could not be loaded. Loading is repeated while this broker leads it.
@@ -39,7 +39,7 @@ pub(super) enum LoadError {
     Stopping,
 }
 
-/// Loads a shard and activates it, unless it is retired before.
+/// Loads a shard from its log and activates it. Stops early if the shard is retired.
 pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
     let started = Instant::now();
     while !driver.is_retired() {
@@ -90,8 +90,8 @@ pub(super) struct LoadRange {
 }
 
 impl LoadRange {
-    /// Covers the whole log, if this broker leads in this epoch. The log cannot grow during the load, because only the
-    /// shard being loaded appends to it.
+    /// Returns the range of the whole log, if this broker leads the partition in this epoch. The log cannot grow during
+    /// the load, because only the shard being loaded appends to it.
     pub fn make(
         log: &dyn CoordinatorLog,
         at: TopicIdPartition,
@@ -104,7 +104,8 @@ impl LoadRange {
         Ok(LoadRange { at, leader_epoch, start: now.log_start_offset, end: now.log_end_offset })
     }
 
-    /// The offset that has to be committed first: nothing may be served that a later leader might not have.
+    /// Returns the last offset of the range, or `None` if the range is empty. This offset must be committed before the
+    /// load, so that the shard never serves state that a later leader might lack.
     pub fn must_commit(&self) -> Option<Offset> {
         (self.end > self.start).then_some(self.end - 1)
     }

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::{CoordinatorService, OFFSETS_TOPIC};
 use crate::peers::{Batches, Marker, Peers};
 
-/// How long a marker may take to be committed here. Then the transaction's coordinator asks again.
+/// The timeout for committing a marker on this broker. After a timeout, the transaction coordinator retries.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Writes transaction markers: directly to partitions that this broker leads, and by request to other leaders.
@@ -53,7 +53,7 @@ impl MarkerWriter {
                     _ if marker.topic_ids.mismatches(&topic, &image) => {
                         unled.push(((topic, index), ErrorCode::UnknownTopicId));
                     }
-                    // There is no such partition, so there is nothing to end.
+                    // The partition does not exist, so it needs no marker.
                     None => unled.push(((topic, index), ErrorCode::None)),
                     Some(None) => unled.push(((topic, index), ErrorCode::LeaderNotAvailable)),
                     Some(Some(leader)) => by_leader.entry(leader).or_default().push((topic, index)),
@@ -77,7 +77,8 @@ impl MarkerWriter {
         marker.partitions.iter().cloned().zip(outcomes).collect()
     }
 
-    /// Appends the marker when called, not when the returned future is first polled.
+    /// Writes the marker to one partition. The append happens during this call, not when the returned future is first
+    /// polled.
     fn write_one(&self, marker: &Marker, (topic, partition): &Partition) -> BoxFuture<'static, Result<(), ErrorCode>> {
         let image = self.peers.image();
         if marker.topic_ids.mismatches(topic, &image) {
@@ -95,7 +96,7 @@ impl MarkerWriter {
             bumps_epoch: marker.bumps_epoch,
         };
         if &*topic.name == OFFSETS_TOPIC {
-            // The group coordinator writes this marker, because its offsets depend on it.
+            // The group coordinator writes this marker, because it must also apply or discard the pending offsets.
             return self.groups.end_transaction(at, &marker).boxed();
         }
         let committed = self.replicas.end_transaction(at, marker, Instant::now() + COMMIT_TIMEOUT);

@@ -6,8 +6,8 @@ use raftsman_types::BrokerId;
 
 use super::incident_log::Line;
 
-/// Log lines for a change of the metadata: one for all partitions of a coordinator's topic that
-/// move to this broker, and one for all that move away.
+/// Returns the log lines that describe how a metadata delta moves the leadership of a coordinator's topic: one line for
+/// the partitions that move to this broker, and one for those that move away.
 pub(super) fn describe(topic: &str, delta: &MetadataDelta, this_broker: BrokerId) -> Vec<Line> {
     let leader = |partition: Option<&Arc<PartitionImage>>| partition.and_then(|partition| partition.leader);
     let changed = delta.partitions.iter().filter(|changed| &*changed.topic == topic);

@@ -12,7 +12,7 @@ use super::{CoordinatorService, RequestContext};
 pub struct CommittedOffset {
     pub group: Str,
     pub topic: Str,
-    /// Zero if the offset was committed without a topic id.
+    /// The topic's ID, or zero if the offset was committed without one.
     pub topic_id: TopicId,
     pub partition: i32,
     pub offset: Offset,
@@ -47,7 +47,7 @@ impl CoordinatorService {
     /// changes of groups are committed.
     pub async fn count_groups(&self) -> BTreeMap<(Str, Str), usize> {
         let request_context = RequestContext::this_broker();
-        // All shards are asked before the first response is waited for.
+        // Send the request to all shards before waiting for any response.
         let asked: Vec<_> = self
             .runtime
             .drivers()

@@ -1,4 +1,4 @@
-//! Keeps `__share_group_state` short where it is not compacted, as after a takeover from Kafka.
+//! Deletes obsolete records from `__share_group_state` if the topic is not compacted, as after a takeover from Kafka.
 //!
 //! Compaction would lose Kafka's updates. Instead, one round writes all states of a partition
 //! again, and the next round deletes the records before them. The pause lets the new snapshots
@@ -78,7 +78,8 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
         runtime.ask(driver, &RequestContext::this_broker(), &request, Some(timeout)).await?.map(drop)
     });
     writes.buffer_unordered(MAX_WRITES).try_collect::<()>().await?;
-    // If there are no states, no write above has waited for the last tombstones to be committed.
+    // Wait for the commit explicitly. If there were no states to rewrite, nothing above has waited for the last
+    // tombstones to be committed.
     let committed = runtime.log.committed(driver.at, driver.leader_epoch, log.log_end_offset - 1, timeout);
     committed.await.map_err(|error| error.error_code())?;
     Ok(Some(log.log_end_offset))

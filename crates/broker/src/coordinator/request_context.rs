@@ -11,7 +11,7 @@ pub struct RequestContext {
 }
 
 impl RequestContext {
-    /// This broker as the sender, with the newest version of each request.
+    /// Returns the context for a request that this broker makes itself, which uses the newest request version.
     pub(crate) fn this_broker() -> RequestContext {
         RequestContext { version: i16::MAX, client_id: Str::default(), client_host: Str::default() }
     }

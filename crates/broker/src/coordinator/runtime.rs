@@ -25,8 +25,8 @@ use super::{CoordinatorLog, RequestContext, moves};
 const MAX_CONCURRENT_LOADS: usize = 2;
 /// How long requests wait for a partition that is being created, or has no leader.
 const CREATION_WAIT: Duration = Duration::from_secs(2);
-/// How long a request waits in case its client has learned of this broker's election before the
-/// broker itself.
+/// How long a request waits for this broker to become the coordinator. A client may learn of the election before the
+/// broker does.
 const ELECTION_WAIT: Duration = Duration::from_millis(50);
 
 /// The error for requests whose driver was dropped without responding, which only happens at shutdown.
@@ -39,7 +39,7 @@ pub(super) const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 pub(super) type CallSender<M> =
     dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
-/// All shards of one machine on this broker, and what they share.
+/// All shards of one coordinator state machine on this broker, and the resources that they share.
 pub(super) struct Runtime<M: Machine> {
     pub config: Arc<M::Config>,
     pub log: Arc<dyn CoordinatorLog>,
@@ -60,12 +60,12 @@ pub(super) struct Runtime<M: Machine> {
     drivers: RwLock<BTreeMap<TopicIdPartition, Arc<ShardDriver<M>>>>,
 }
 
-/// What a runtime needs to know besides its machine's settings.
+/// The settings of a coordinator runtime, apart from those of its state machine.
 pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
     /// The timeout for responses that wait only for commits.
     pub response_timeout: Duration,
-    /// `message.max.bytes` in the broker's file. The topic may have another limit.
+    /// `message.max.bytes` from `server.properties`. The topic's configuration may override it.
     pub message_max_bytes: usize,
 }
 
@@ -111,7 +111,8 @@ impl<M: Machine> Runtime<M> {
             self.shards_changed.notify_waiters();
             moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
-        // ACLs decide which topics a member's pattern matches, and which it may have created.
+        // ACL changes matter too, because ACLs decide which topics a member's pattern matches and which topics may be
+        // created for the member.
         if changes_topics(delta) || before.acls != image.acls || before.features != image.features {
             for driver in self.drivers() {
                 driver.on_topics_changed(image);
@@ -137,8 +138,8 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
-    /// Waits a limited time if the shard for `name` is about to become active here. After an error, clients would back
-    /// off for longer, and some would not retry.
+    /// Waits a limited time if the shard for `name` is about to become active on this broker. Waiting is better than
+    /// returning an error, after which clients would back off for longer and some would not retry.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),

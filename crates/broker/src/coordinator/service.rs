@@ -20,7 +20,7 @@ use super::shell::Shell;
 use super::{CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
-/// Creates topics. Returns the reason if any topic still does not exist afterwards.
+/// A function that creates topics. It returns an error message if any topic still does not exist afterwards.
 pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
 
 /// This broker's group coordinator. Cheap to clone.
@@ -32,8 +32,8 @@ pub struct CoordinatorService {
 }
 
 impl CoordinatorService {
-    /// A coordinator without groups; [`CoordinatorService::publish`] tells it which partitions are its own. Its tasks
-    /// run on `runtime`.
+    /// Creates a coordinator that has no groups until [`CoordinatorService::publish`] tells it which partitions this
+    /// broker leads. Its tasks run on `runtime`.
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
@@ -114,8 +114,8 @@ impl CoordinatorService {
         self.driver_of(request)?.begin_verification(producer)
     }
 
-    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the
-    /// transaction's coordinator was asked.
+    /// Like [`ask`](Self::ask), but for a request that writes within a transaction. The caller must have started
+    /// `verification` before checking the partition with the transaction coordinator.
     pub async fn ask_verified(
         &self,
         request_context: &RequestContext,
@@ -127,8 +127,8 @@ impl CoordinatorService {
             .await
     }
 
-    /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
-    /// does not wait: it succeeds while its group is being loaded.
+    /// Waits a limited time if this broker is about to become the active coordinator of the request's group. A classic
+    /// heartbeat does not wait, because it succeeds while its group is being loaded.
     pub async fn wait_until_loaded(&self, request: &Request) {
         let waits = !matches!(request, Request::Heartbeat(_)) && request.check(&self.runtime.config).is_ok();
         if let Some(group_id) = request.group_id().filter(|_| waits) {
@@ -225,7 +225,7 @@ impl CoordinatorService {
         self.runtime.driver_of(request.group_id().ok_or(ErrorCode::InvalidGroupId)?)
     }
 
-    /// The response timeout. `None` for requests that wait for other members.
+    /// Returns the request's timeout, or `None` for JoinGroup and SyncGroup, which wait for other members.
     pub(super) fn timeout(&self, request: &Request) -> Option<Duration> {
         let waits_for_members = matches!(request, Request::JoinGroup(_) | Request::SyncGroup(_));
         (!waits_for_members).then(|| self.runtime.response_timeout())

@@ -29,7 +29,7 @@ const COMMIT_RETRY: Duration = Duration::from_millis(100);
 /// The machine's reply, or an error of the coordinator itself.
 pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
 
-/// One partition that this broker leads, in one leader epoch.
+/// Drives the shard of one coordinator partition that this broker leads, for one leader epoch.
 pub(super) struct ShardDriver<M: Machine> {
     pub at: TopicIdPartition,
     pub leader_epoch: LeaderEpoch,
@@ -69,7 +69,7 @@ enum Phase<M: Machine> {
 enum Written {
     All(Offset),
     Nothing(ErrorCode),
-    /// A part was written, or the outcome is unknown.
+    /// Only some of the records were written, or the outcome is unknown.
     Unknown,
 }
 
@@ -104,8 +104,8 @@ impl<M: Machine> ShardDriver<M> {
         self.ask_verified(request_context, request, None)
     }
 
-    /// As [`ask`](Self::ask), for a request that writes in a transaction. `verification` was begun before the
-    /// transaction's coordinator was asked.
+    /// Like [`ask`](Self::ask), but for a request that writes within a transaction. The caller must have started
+    /// `verification` before checking the partition with the transaction coordinator.
     pub fn ask_verified(
         self: &Arc<Self>,
         request_context: &RequestContext,
@@ -145,8 +145,7 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Handles the timers that are due. The lock is released between them, so that requests can
-    /// run.
+    /// Handles the timers that are due. The shard's lock is released between timers, so that requests can run.
     pub fn tick(self: &Arc<Self>, now: MonotonicTime) {
         loop {
             let mut inner = self.inner.lock();
@@ -263,7 +262,7 @@ impl<M: Machine> ShardDriver<M> {
         self.runtime.timer.expect(inner.next_deadline());
     }
 
-    /// Carries out effects and the effects that follow from them.
+    /// Applies the state machine's effects, including any further effects that applying them produces.
     fn apply_effects(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, now: Now, effects: Vec<Effect<M>>) {
         let mut effects = std::collections::VecDeque::from(effects);
         while let Some(effect) = effects.pop_front() {
@@ -365,7 +364,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Runs while there are uncommitted writes: waits for the newest, which commits all before it.
+    /// Waits for commits until no uncommitted write is left. Each iteration waits only for the newest write, because
+    /// its commit implies that all earlier writes are committed.
     pub async fn follow_commits(self: Arc<Self>) {
         while let Some(newest) = self.next_uncommitted() {
             let log = &self.runtime.log;
@@ -376,8 +376,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Takes the newest write, to wait for its commit. After `None`, the next write starts a new
-    /// wait.
+    /// Takes the newest uncommitted write, so that the caller can wait for its commit. If there is none, the caller
+    /// must stop, and the next write starts a new task.
     pub fn next_uncommitted(&self) -> Option<Uncommitted> {
         let mut inner = self.inner.lock();
         let next = inner.uncommitted.take();

@@ -33,8 +33,8 @@ pub struct ShareStateService {
 }
 
 impl ShareStateService {
-    /// A coordinator without states; [`ShareStateService::publish`] tells it which partitions are its own. Its tasks
-    /// run on `tokio`.
+    /// Creates a share coordinator that has no state until [`ShareStateService::publish`] tells it which partitions
+    /// this broker leads. Its tasks run on `tokio`.
     pub fn new(config: &BrokerConfig, replicas: ReplicaManager, peers: Peers, tokio: Handle) -> ShareStateService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
@@ -100,8 +100,8 @@ impl ShareStateService {
         NewSharePartitions { group_id: asked.group_id, partitions: done.into_iter().flatten().collect() }
     }
 
-    /// Writes as the partition's first leader would. Unlike `Action::Initialize`, such a write never
-    /// moves a start offset back, so it may be repeated or arrive late.
+    /// Stores a start offset of 0 with an ordinary state write, as the partition's first leader would. Unlike
+    /// `Action::Initialize`, such a write never moves a start offset back, so it may be repeated or arrive late.
     async fn start_at_first_offset(&self, key: Key) -> Result<(), ErrorCode> {
         let read = Request { key, action: Action::Read { leader_epoch: 0 } };
         let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;

@@ -27,7 +27,7 @@ pub(super) struct PendingWork<M: Machine> {
     pub calls: Vec<OpenCall<M>>,
 }
 
-/// A shard's call, and the shard that gets the result.
+/// A call that a shard has made to another service, together with the shard that gets the result.
 pub(super) struct OpenCall<M: Machine> {
     pub driver: Arc<ShardDriver<M>>,
     pub incarnation: u64,
@@ -35,7 +35,7 @@ pub(super) struct OpenCall<M: Machine> {
 }
 
 impl<M: Machine> Shell<M> {
-    /// The shell of a simulation. `rng` makes the ids of new members.
+    /// Creates the shell for a simulation. `rng` generates the IDs of new members.
     pub fn stepped(rng: StdRng) -> Shell<M> {
         Shell::Stepped(Box::new(Mutex::new(PendingWork {
             rng,
@@ -61,7 +61,8 @@ impl<M: Machine> Shell<M> {
         }
     }
 
-    /// Starts a call. The result goes to the shard of this incarnation.
+    /// Starts a shard's call to another service. The result is delivered only if the shard still has this
+    /// `incarnation`, that is, if it has not been reloaded.
     pub fn call(&self, driver: Arc<ShardDriver<M>>, incarnation: u64, call: M::Call) {
         match self {
             Shell::Running(tokio, dial) => {

@@ -332,7 +332,7 @@ impl<M: Machine> Load<M> {
             if self.driver.is_retired() {
                 self.stage = LoadStage::Ended;
             }
-            // The next stage if this one fails.
+            // If the current stage fails, the load starts again after a backoff.
             let again = LoadStage::Waits(Some(now + RETRY));
             self.stage = match std::mem::replace(&mut self.stage, LoadStage::Ended) {
                 LoadStage::Waits(Some(until)) if now < until => LoadStage::Waits(Some(until)),

@@ -23,14 +23,14 @@ impl Timer {
         Timer { wakes_at_ms: AtomicU64::new(u64::MAX), earlier: Notify::new() }
     }
 
-    /// Makes sure that the task wakes by this time.
+    /// Ensures that the timer task wakes no later than `at`.
     pub fn expect(&self, at: Option<MonotonicTime>) {
         if self.lower_to(at) {
             self.earlier.notify_one();
         }
     }
 
-    /// Moves the next wake-up forward to `at`. Returns whether that is earlier than planned.
+    /// Moves the next wake-up to `at` if that is earlier than planned. Returns whether the wake-up was moved.
     fn lower_to(&self, at: Option<MonotonicTime>) -> bool {
         // Rounded up, so that the task never wakes before the deadline.
         let Some(at_ms) = at.map(|at| at.as_millis().saturating_add(1)) else { return false };
@@ -43,7 +43,7 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
     loop {
         let Some(live) = runtime.upgrade() else { return };
         let timer = &live.timer;
-        // The task is awake: deadlines that its own ticks set need not wake it.
+        // Storing 0 suppresses notifications for the deadlines that the ticks below set, since the task is awake.
         timer.wakes_at_ms.store(0, Ordering::Release);
         let now = live.now().monotonic;
         let drivers = live.drivers();

@@ -22,7 +22,7 @@ use crate::peers::{Batches, Marker, Peers};
 
 /// How long a request waits for its shard's response. Clients retry after a timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long Produce and TxnOffsetCommit wait for a coordinator that moves.
+/// How long Produce and TxnOffsetCommit wait while the transaction coordinator moves to another broker.
 const COORDINATOR_MOVE_WAIT: Duration = Duration::from_secs(3);
 /// How long Produce and TxnOffsetCommit wait for the producer's previous transaction to end, including the time that
 /// the coordinator itself waits.
@@ -58,8 +58,8 @@ pub struct TransactionOverview {
 pub type NewProducerId = dyn Fn() -> BoxFuture<'static, Result<ProducerId, ErrorCode>> + Send + Sync;
 
 impl TransactionService {
-    /// A coordinator without transactions; [`TransactionService::publish`] tells it which partitions are its own. Its
-    /// tasks run on `tokio`.
+    /// Creates a coordinator that has no transactions until [`TransactionService::publish`] tells it which partitions
+    /// this broker leads. Its tasks run on `tokio`.
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
@@ -222,8 +222,8 @@ fn retry_timeout(image: &MetadataImage, partition: &Partition, error: ErrorCode)
     }
 }
 
-/// Whether the metadata has a partition. Only such partitions may join a transaction, so one that
-/// is missing later was deleted.
+/// Whether the partition exists in the metadata. Only existing partitions may be added to a transaction, so a
+/// transaction's partition that is missing later must have been deleted.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }
@@ -232,7 +232,7 @@ fn rejected(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCod
     asked.partitions.iter().map(|partition| (partition.clone(), error)).collect()
 }
 
-/// Carries out the calls of the transaction coordinator.
+/// Returns the function that allocates producer IDs and writes markers for the transaction coordinator.
 fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<CallSender<Transactions>> {
     Arc::new(move |coordinator_epoch: LeaderEpoch, call| match call {
         Call::ProducerId(transactional_id) => {

@@ -26,10 +26,10 @@ use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
-/// The interval until the clocks have been compared for the first time.
+/// The interval between requests to the active controller until the clocks have been compared for the first time.
 const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The delay before the position is stored, so that a failover does not wait for that disk write.
+/// The delay before the metadata position is stored, so that a failover does not wait for that disk write.
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
@@ -41,7 +41,8 @@ pub struct Deletion {
 }
 
 impl Deletion {
-    /// Reads the log directories, and puts the guard in front of the object storage in `config`.
+    /// Loads the deletion status from the log directories, and wraps the object storage in `config` with the check for
+    /// a second writer.
     pub(crate) fn open(config: &mut BrokerConfig, broker: &Arc<BrokerStatus>, metadata: &MetadataCache) -> Deletion {
         let status = Arc::new(DeletionStatus::load(config.node_id, &config.log_dirs));
         let guard = |remote| Arc::new(GuardedBucket::new(config, remote, &status, broker, metadata));
@@ -53,9 +54,11 @@ impl Deletion {
     }
 }
 
-/// Exchanges and stores suspensions, and checks for a second writer, until the broker shuts down.
+/// Runs until the broker shuts down: exchanges deletion suspensions with the active controller, stores them on disk,
+/// and checks object storage for a second writer.
 pub(crate) async fn run(state: Arc<BrokerState>) {
-    // No other node may hear from this broker before it has compared its logs with the metadata.
+    // Wait for the registration, because this broker must compare its logs with the metadata before it reports its
+    // deletion status to other nodes.
     if state.metadata.subscribe().wait_for(|image| state.broker_status.is_registered_in(image)).await.is_err() {
         return;
     }
@@ -90,7 +93,7 @@ async fn exchange_regularly(state: &BrokerState) {
     }
 }
 
-/// Logs the first finding of each cause, and logs when deletion resumes.
+/// Logs once for each cause that deletion is suspended, and logs when deletion resumes.
 fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
     let had_any = !logged.is_empty();
     logged.retain(|cause| findings.iter().any(|finding| finding.cause == *cause));
@@ -111,7 +114,7 @@ pub(crate) async fn exchange(state: &BrokerState, timeout: Duration) -> Result<(
     let status = &state.deletion.status;
     let sent = Instant::now();
     let reply = state.controller.check_deletion(status.suspensions(), timeout).await.map_err(|it| it.to_string())?;
-    // The time in the reply is wrong if this process was paused meanwhile.
+    // Ignore a late response. This process was paused meanwhile, so the time in the response is stale.
     if sent.elapsed() <= 2 * timeout {
         status.take_reply(reply);
     }
@@ -134,7 +137,7 @@ async fn store_changes(state: &Arc<BrokerState>) {
     }
 }
 
-/// Writes the position and the suspensions to the log directories that are online. Blocks.
+/// Writes the metadata position and the deletion suspensions to the online log directories. Blocks on disk I/O.
 pub(crate) fn store(state: &BrokerState) -> Result<(), String> {
     state.deletion.status.store(&state.replicas.online_file_systems())
 }
@@ -144,7 +147,8 @@ async fn store_off_thread(state: &Arc<BrokerState>) -> Result<(), String> {
     tokio::task::spawn_blocking(move || store(&state)).await.map_err(|error| error.to_string())?
 }
 
-/// Confirms the suspensions of the whole cluster. Returns the findings before the confirmation.
+/// Lifts the deletion suspensions of the whole cluster on an operator's confirmation. Returns the suspensions that were
+/// in effect before.
 pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, String> {
     let deletion = &state.deletion;
     let unreachable = |why| format!("no active controller responds: {why}");
@@ -158,7 +162,7 @@ pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, St
         None => Vec::new(),
     };
     deletion.status.confirm_all(markers);
-    // A full disk must not prevent the confirmation that lets retention free it.
+    // Only log a failed write. If the disk is full, retention needs this confirmation to free space.
     if let Err(error) = store_off_thread(state).await {
         tracing::warn!("cannot store the confirmation yet: {error}");
     }

@@ -38,15 +38,15 @@ impl Cause {
     }
 }
 
-/// A suspension on any node of the cluster. The message has the observation and the remedy.
+/// A deletion suspension on any node of the cluster. The message says what was observed and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub cause: Cause,
     pub message: String,
 }
 
-/// Whether this broker may delete. Nothing is deleted until it has compared its logs with the
-/// metadata and its clock with the other nodes'.
+/// Tracks whether this broker may delete data. Nothing is deleted until the broker has compared its logs with the
+/// metadata, and its clock with the clocks of the other nodes.
 #[derive(Debug, Default)]
 pub struct DeletionStatus {
     node_id: BrokerId,
@@ -63,7 +63,7 @@ struct State {
     /// The cluster ID and position of the last image.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
-    /// The last time that a majority of nodes agreed on, and when this broker received it.
+    /// The latest wall-clock time that a majority of nodes agreed on, and when this broker received it.
     majority: Option<(WallTime, Instant)>,
     /// Whether the last comparison found no majority of clocks that agree.
     is_split: bool,
@@ -89,8 +89,9 @@ impl DeletionStatus {
         DeletionStatus { node_id, state: RwLock::new(State { found, ..State::default() }), ..DeletionStatus::default() }
     }
 
-    /// Records the position of each image, before the replicas get the image. For the first image, suspends deletion if
-    /// a stored position or `find_newer_log` shows that the logs are newer.
+    /// Records an image's metadata position. Call this before publishing the image to the replicas. For the first
+    /// image, also suspends deletion if a stored position or `find_newer_log` shows that the logs are newer than the
+    /// metadata.
     pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
         let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
         let is_first = self.state.read().applied.is_none();
@@ -129,7 +130,7 @@ impl DeletionStatus {
         let own = WallTime::from(SystemTime::now());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
         self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
-        // While a new controller still waits for other nodes, the previous comparison holds.
+        // A new controller reports no result until it has other nodes' clocks. Keep the previous result until then.
         if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
             let mut state = self.state.write();
             state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now())).or(state.majority);
@@ -142,7 +143,7 @@ impl DeletionStatus {
         self.state.read().majority.is_some()
     }
 
-    /// Raises a suspension, unless one is in effect for a second writer already.
+    /// Suspends deletion because object storage has a second writer, unless it is already suspended for that cause.
     pub(super) fn suspend_for_second_writer(&self, id: u64, message: &str) {
         self.change_suspensions(|suspensions| {
             if !suspensions.has(SuspensionCause::SecondWriter) {
@@ -169,12 +170,13 @@ impl DeletionStatus {
         }
     }
 
-    /// Waits until there may be something to store.
+    /// Waits until the metadata position or the suspensions may have changed and need to be stored.
     pub(super) async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Writes the position and the suspensions together, so that a crash cannot lose only the suspension.
+    /// Writes the metadata position and the suspensions to one file in each directory, so that a crash cannot keep the
+    /// new position but lose a suspension.
     pub(super) fn store(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
         let mut stored = self.stored.lock();
         let state = self.state.read();
@@ -222,10 +224,11 @@ const REMEDY_OF_NEWER_LOGS: &str =
 const REMEDY_OF_SECOND_WRITER: &str =
     "Make sure that only this cluster uses this remote.storage.url, and check its retention settings";
 
-/// Describes the loss if `seen`, the position from the broker's previous run, is not in the image's history.
+/// Checks that `seen`, the metadata position from the broker's previous run, is in the image's history. If it is not,
+/// returns a message that describes the lost metadata.
 fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
-    // Below level 4, the image keeps no controller activations. The broker's new registration must still come after the
-    // position of its previous run.
+    // Below feature level 4, the image does not record controller activations, so its history is incomplete. Therefore
+    // also check that the broker's new registration comes after the position of its previous run.
     let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
     if image.ancestry_of(seen) == Ancestry::Contained && begins_later {
         return None;

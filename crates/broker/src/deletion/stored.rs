@@ -10,8 +10,8 @@ use raftsman_records::crc32c;
 use raftsman_rpc::controller::StoredPosition;
 use raftsman_rpc::suspensions_to_pb;
 
-/// `Ok(None)` if the directory has no such file. A directory that cannot be read is reported as
-/// offline elsewhere, and its logs are not used.
+/// Reads the metadata position that is stored in a log directory. Returns `Ok(None)` if the file does not exist. A
+/// directory that cannot be read is reported as offline elsewhere, and its logs are not used.
 pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
     let bytes = match read_position_file(&RealFs::new(), directory) {
         Ok(Some(bytes)) => bytes,

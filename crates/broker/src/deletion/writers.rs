@@ -24,10 +24,10 @@ use super::DeletionStatus;
 use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
-/// Markers are checked every `remote.log.manager.task.interval.ms`, within these limits.
+/// Writer markers are checked every `remote.log.manager.task.interval.ms`, clamped to these limits.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_INTERVAL: Duration = Duration::from_secs(10);
-/// How long a confirmation waits for the list of markers.
+/// The timeout for listing the writer markers when an operator confirms a suspension.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct GuardedBucket {
@@ -41,7 +41,8 @@ pub(super) struct GuardedBucket {
     storage: u32,
     has_backups: bool,
     is_marked: AtomicBool,
-    /// Locked during a check, so that concurrent deletions share the next one.
+    /// The state of the checks for a second writer. Locked during a check, so that the deletions that arrive meanwhile
+    /// share the next check.
     checks: Mutex<Checks>,
 }
 
@@ -49,9 +50,9 @@ pub(super) struct GuardedBucket {
 struct Checks {
     /// When the last check began, and its outcome.
     last: Option<(Instant, Result<Checked, BucketError>)>,
-    /// The markers with this broker's ID in the first listing.
+    /// The IDs of the writer markers that had this broker's ID when the markers were first listed.
     predecessors: Option<Vec<u64>>,
-    /// Since when each writer has been ahead of this broker's metadata.
+    /// For each writer whose marker shows newer metadata than this broker has, when that was first seen.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
@@ -64,7 +65,7 @@ struct Checked {
     marked: Result<(), BucketError>,
 }
 
-/// The markers of one listing, by what has to be done with them.
+/// The writer markers of one listing, grouped by how they must be handled.
 #[derive(Default)]
 struct Sorted {
     own: Vec<WriterMarker>,
@@ -107,8 +108,8 @@ impl GuardedBucket {
         }
     }
 
-    /// The IDs of all markers, for a confirmation. Empty if the listing fails, in which case a foreign marker needs
-    /// another confirmation later.
+    /// Returns the IDs of all writer markers, so that an operator's confirmation can cover them. Returns no IDs if the
+    /// listing fails, in which case another cluster's marker needs another confirmation later.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
         let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
@@ -126,8 +127,8 @@ impl GuardedBucket {
         Ok(keys.iter().filter_map(|key| WriterMarker::parse(key)).collect())
     }
 
-    /// The outcome of a check that began after this call. `is_current` says that this broker is known
-    /// to be in contact with the controllers.
+    /// Checks for a second writer, or reuses the result of a check that began after this call. `is_current` says that
+    /// this broker is known to be in contact with the controllers.
     async fn check(&self, is_current: bool) -> Result<Checked, BucketError> {
         let requested = Instant::now();
         let mut checks = self.checks.lock().await;
@@ -172,7 +173,8 @@ impl GuardedBucket {
             self.is_marked.store(is_needed, Ordering::Release);
             obsolete.append(&mut own);
         }
-        // This broker may be a copy of a predecessor that still runs. Give the predecessor time to contest the marker.
+        // This broker may be a copy of an earlier broker with the same ID that is still running. Delay deletions, so
+        // that the original has time to see this broker's marker and contest it.
         let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()
@@ -223,12 +225,14 @@ impl GuardedBucket {
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
                 WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
                 WriterOrigin::Unrelated if is_predecessor => sorted.obsolete.push(marker),
-                // Restored metadata explains the marker, and one confirmation covers both.
+                // Deletion is already suspended because the metadata was restored, which also explains this marker. A
+                // second suspension is not needed.
                 _ if suspensions.has(SuspensionCause::NewerLogs) && !marker.is_contested => sorted.has_undecided = true,
                 WriterOrigin::Ahead if !has_own_id => {
                     let since = ahead_since.get(&marker.incarnation).copied().unwrap_or_else(Instant::now);
                     checks.ahead_since.insert(marker.incarnation, since);
-                    // A broker in contact with the controllers has all metadata committed a session timeout ago.
+                    // A broker in contact with the controllers lags by at most a session timeout, so a writer that
+                    // stays ahead for much longer belongs to another cluster.
                     match is_current && since.elapsed() > 2 * self.session_timeout + self.interval {
                         true => sorted.foreign.push(marker),
                         false => sorted.has_undecided = true,

@@ -51,7 +51,7 @@ struct Queue<I: BatchItem> {
 }
 
 impl<I: BatchItem> Batches<I> {
-    /// Requests are made by tasks on `tokio`.
+    /// Creates empty queues. The tasks that send the requests run on `tokio`.
     pub fn new(peers: Peers, tokio: Handle) -> Arc<Batches<I>> {
         Arc::new(Batches { peers, tokio, queues: Mutex::default() })
     }

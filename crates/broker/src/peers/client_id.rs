@@ -27,7 +27,7 @@ pub(crate) fn without_incarnation(client_id: &str) -> &str {
     incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)
 }
 
-/// The broker that a client id names, and the text after it.
+/// Splits a broker's client ID into the broker ID and the remaining text. Returns `None` for other client IDs.
 fn split(client_id: &str) -> Option<(BrokerId, &str)> {
     let (id, rest) = client_id.strip_prefix(BROKER_CLIENT_PREFIX)?.split_once('-')?;
     Some((BrokerId(id.parse().ok()?), rest))

@@ -19,7 +19,7 @@ const VERSION: i16 = 2;
 /// How long a broker may take to commit markers before the request is retried.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The end of a producer's transaction, for partitions with one leader.
+/// A marker that ends a producer's transaction in partitions that have the same leader.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Marker {
     /// The producer ID and epoch to write into the marker.
@@ -27,7 +27,7 @@ pub(crate) struct Marker {
     pub end: TransactionEnd,
     /// The leader epoch of the coordinator's partition, which fences markers from earlier coordinators.
     pub coordinator_epoch: i32,
-    /// Whether the epoch is higher than that of the transaction's records (`transaction.version` 2).
+    /// Whether the marker's producer epoch is higher than that of the transaction's records (`transaction.version` 2).
     pub bumps_epoch: bool,
     pub partitions: Vec<Partition>,
     pub topic_ids: TopicIds,
@@ -81,7 +81,8 @@ fn results_by_marker(markers: &[Marker], response: &WriteTxnMarkersResponse) -> 
         for topic in &marker.topics {
             for partition in &topic.partitions {
                 let key = (ProducerId(marker.producer_id), &topic.name, partition.partition_index);
-                // Markers for two topics of one name have the same key. Both are retried if one fails.
+                // Markers for a deleted and a recreated topic of the same name share a key. Keep the first error, so
+                // that both markers are retried if either fails.
                 let result = results.entry(key).or_insert(ErrorCode::None);
                 if *result == ErrorCode::None {
                     *result = ErrorCode::from_code(partition.error_code);

@@ -13,7 +13,7 @@ use raftsman_types::{BrokerId, ErrorCode};
 use super::Peers;
 use super::batches::BatchItem;
 
-/// The version with TRANSACTION_ABORTABLE (KIP-890).
+/// The AddPartitionsToTxn version that supports TRANSACTION_ABORTABLE (KIP-890).
 const VERSION: i16 = 5;
 /// The request timeout, which exceeds the coordinator's own response timeout.
 const TIMEOUT: Duration = Duration::from_secs(10);

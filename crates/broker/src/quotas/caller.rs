@@ -41,7 +41,7 @@ impl CallerQuotas {
         node.record_throttle(quota, quota.charge(node.now(), bytes as f64))
     }
 
-    /// The bytes of records that a fetch may read, at least 1.
+    /// Returns how many bytes of records the fetch quota still allows, which is at least 1.
     ///
     /// # Errors
     /// The throttle time, if the fetch quota is exhausted.
@@ -81,7 +81,8 @@ impl CallerQuotas {
         (output, node.record_throttle(quota, quota.charge_time(node.now(), busy)))
     }
 
-    /// Runs and charges work after the throttle time has been chosen, so the charge affects the next request.
+    /// Runs `work` and charges its duration to the request quota. The current request's throttle time has already been
+    /// chosen, so the charge affects the next request.
     pub(crate) fn charge_time_later<T>(&self, work: impl FnOnce() -> T) -> T {
         let Some((node, quota)) = self.get(|limits| &limits.request_time) else { return work() };
         let began = Instant::now();

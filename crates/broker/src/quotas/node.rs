@@ -10,7 +10,7 @@ use crate::cluster::MetadataCache;
 /// The longest time for which a new connection is held back.
 const MAX_CONNECTION_PAUSE: Duration = Duration::from_secs(1);
 
-/// The usage of all clients of this broker.
+/// The quota usage of all clients of this broker.
 pub struct ClientQuotas {
     pub(super) metadata: MetadataCache,
     meters: Meters,

@@ -18,8 +18,8 @@ use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 /// After this long without refresh requests, the task long-polls the leader. Each refresh request cancels the long
 /// poll, so the delay avoids one cancellation per request in a burst.
 const QUIET: Duration = Duration::from_millis(20);
-/// A copy that has not reached the leader for this long is reloaded, because compaction may have removed tombstones
-/// that the copy has not seen.
+/// The registry is reloaded if the leader of `_schemas` has not responded for this long, because compaction may have
+/// removed tombstones that this broker has not seen.
 const RELOAD_AFTER: Duration = Duration::from_secs(600);
 /// How long to wait for the controllers to confirm that `_schemas` does not exist.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
@@ -29,8 +29,8 @@ const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
 pub(super) struct Progress {
     /// The registry as of the last time that the task reached the log end.
     pub registry: Option<Arc<Registry>>,
-    /// The number of the last refresh request that was made before the task looked up the log end, or found the topic
-    /// unusable.
+    /// The sequence number of the latest completed refresh request. A request is complete once the task has caught up
+    /// with a log end that it looked up after the request, or has found the topic unusable.
     pub completed_refresh: u64,
     pub failure: Option<Unavailable>,
 }
@@ -82,7 +82,7 @@ pub(super) async fn run(service: SchemaService) {
 }
 
 impl Follower {
-    /// Reads once from the leader, or waits until there is a reason to.
+    /// Reads once from the leader of `_schemas`, or waits until a read is possible and needed.
     async fn step(&mut self, asked: u64) -> Result<(), Unavailable> {
         let service = self.service.clone();
         if !service.0.broker_status.is_admitted() {
@@ -137,7 +137,7 @@ impl Follower {
             tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
             self.replayed = Replayed { topic: self.replayed.topic, ..Replayed::default() };
         } else if !reply.batches.is_empty() {
-            // Replaying into a clone would copy most of the indexes again for each read.
+            // Move the state instead of cloning it, because a clone would copy most of the indexes for each read.
             let mut replayed = std::mem::take(&mut self.replayed);
             let replaying = tokio::task::spawn_blocking(move || (replayed.replay(reply.batches), replayed));
             let (result, replayed) = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
@@ -156,7 +156,7 @@ async fn await_current_metadata(service: &SchemaService) {
     }
 }
 
-/// The records of a topic that were replayed so far.
+/// The registry state built from the records of `_schemas` that have been replayed so far.
 #[derive(Default)]
 struct Replayed {
     topic: Option<TopicId>,

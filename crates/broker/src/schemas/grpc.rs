@@ -35,6 +35,8 @@ impl SchemaService {
         Authorized::new(server, self.0.config.authorizer.clone(), move || metadata.load())
     }
 
+    /// Reads `_schemas` from its leader, which may be this broker.
+    ///
     /// # Errors
     /// The leader returned an error, is unreachable or timed out.
     pub(super) async fn read(&self, from: Location, after: Option<Position>, waits: bool) -> Result<ReadReply, String> {
@@ -57,7 +59,7 @@ impl SchemaService {
         request: &RestRequest,
     ) -> Result<Response, ChangeError> {
         if leader == self.0.config.node_id {
-            // Spawn a task, because the caller's thread contains panics and a panic in an append must be fatal.
+            // Spawn a task, because panics are caught on the caller's thread, and a panic in an append must be fatal.
             let service = self.clone();
             let caller = caller.clone();
             let request = request.clone();
@@ -94,7 +96,7 @@ impl SchemaService {
                 link.insert(Link { address, channel: endpoint.connect_with_connector_lazy(connector) }).channel.clone()
             }
         };
-        // The topic's settings limit the size of a batch.
+        // Responses need no size limit here, because the topic's settings already limit the size of a batch.
         Ok(SchemasClient::new(channel).max_decoding_message_size(usize::MAX))
     }
 }

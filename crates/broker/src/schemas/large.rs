@@ -22,7 +22,7 @@ static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
     queue
 });
 
-/// Why the result of [`run`] is missing.
+/// The error message for when [`run`] yields no result.
 pub const FAILED: &str = "work on a large schema or value failed: see the broker's log";
 
 /// Queues `work` for the thread. The work is skipped if the receiver is dropped before the work begins.
@@ -39,7 +39,7 @@ pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> ones
 
 /// Parses and caches a large schema for validation. Errors are reported later, when the schema is used.
 pub fn prepare(registry: &Registry, version: &Version) -> Option<oneshot::Receiver<Option<Arc<Schema>>>> {
-    // A producer whose schema is ready must not wait for the large work of others.
+    // Skip the queue if the schema is small or cached, so that the producer does not wait behind other jobs.
     let is_needed = registry.is_large(version) && !registry.is_prepared(version);
     let (registry, version) = is_needed.then(|| (registry.clone(), version.clone()))?;
     Some(run(move || registry.parse(&version).inspect(|schema| drop(schema.validate(b""))).ok()))

@@ -83,8 +83,8 @@ async fn read_now(
 }
 
 impl SchemaService {
-    /// Decides a request against the whole log, and responds once its records are committed. Cancel safe, because the
-    /// next change waits for this change's records to be committed.
+    /// Evaluates a change request against the up-to-date registry, appends the resulting records, and responds once
+    /// they are committed. Cancel safe, because the next change waits for this change's records to be committed.
     pub(super) async fn change(&self, caller: &Caller, request: &RestRequest) -> Result<Response, ChangeError> {
         let rejected = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
         let replicas = &self.0.replicas;
@@ -113,7 +113,8 @@ impl SchemaService {
             Ok(decision) => decision,
             Err(rejection) => return Ok(rejection),
         };
-        // The append fails in any other epoch, so no other broker has written since the decision.
+        // The append fails if the leader epoch has changed. If it succeeds, no other broker can have written since the
+        // request was evaluated.
         let origin = AppendOrigin::Coordinator(log.leader_epoch);
         let committed = match replicas.append(at, batch_of(&decision.records, replicas.wall_time()), Acks::All, origin)
         {

@@ -45,7 +45,7 @@ const RETRY: Duration = Duration::from_millis(200);
 /// Creates a topic as this node. Returns the reason if that fails.
 pub(crate) type OwnTopicCreator = Arc<dyn Fn(CreatableTopic) -> BoxFuture<'static, Option<String>> + Send + Sync>;
 
-/// Why the registry's state cannot be known now.
+/// Why the registry's current state is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unavailable {
     #[error(transparent)]
@@ -85,13 +85,13 @@ struct Shared {
     refresh_requests: watch::Sender<u64>,
     progress: watch::Sender<follower::Progress>,
     link: Mutex<Option<grpc::Link>>,
-    /// Held from the decision on a request until its records are committed.
+    /// Serializes registry changes. Held from the evaluation of a request until its records are committed.
     writing: tokio::sync::Mutex<()>,
     threads: Threads,
     responses: Mutex<BTreeMap<u16, u64>>,
 }
 
-/// Limits the threads for each kind of slow work, so that none waits for another kind.
+/// Separate thread limits for each kind of slow work, so that one kind cannot delay another.
 struct Threads {
     parsing: Arc<Semaphore>,
     listing: Arc<Semaphore>,
@@ -133,7 +133,7 @@ impl SchemaService {
         self.0.following.call_once(|| drop(self.0.runtime.spawn(boxed(follower::run(self.clone())))));
     }
 
-    /// This broker's copy, which may be behind. `None` until it is loaded.
+    /// Returns this broker's copy of the registry, which may be stale, or `None` if it is not loaded yet.
     pub fn current(&self) -> Option<Arc<Registry>> {
         self.0.progress.borrow().registry.clone()
     }
@@ -147,7 +147,8 @@ impl SchemaService {
         self.fresh_within(WAIT_TIMEOUT).await
     }
 
-    /// Like [`fresh`](Self::fresh), but waits for only one more attempt if the last one has failed.
+    /// Like [`fresh`](Self::fresh), but if the last attempt to catch up has failed, waits only long enough for one
+    /// retry.
     pub(crate) async fn fresh_unless_failing(&self) -> Result<Arc<Registry>, Unavailable> {
         let is_failing = self.0.progress.borrow().failure.is_some();
         self.fresh_within(if is_failing { 2 * RETRY } else { WAIT_TIMEOUT }).await
@@ -175,7 +176,7 @@ impl SchemaService {
         *self.0.responses.lock().entry(status).or_default() += 1;
     }
 
-    /// `None` if this broker has not needed schemas yet.
+    /// Returns the registry's metrics, or `None` if this broker has not used the registry yet.
     pub fn metrics(&self) -> Option<RegistryMetrics> {
         let progress = self.0.progress.borrow();
         self.0.following.is_completed().then(|| RegistryMetrics {
@@ -192,7 +193,7 @@ impl SchemaService {
         self.0.config.authorizer.permits(&self.0.metadata.load(), caller, operation, resource)
     }
 
-    /// Runs work that may take long, and that changes nothing, on another thread.
+    /// Runs slow, read-only work on another thread.
     ///
     /// # Errors
     /// The work panicked, or the broker is shutting down.

@@ -21,13 +21,14 @@ pub(super) struct Permissions<'a> {
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub caller: &'a Caller,
-    /// The permission and subject that the request names. Only this denial is logged, not subjects filtered from a
-    /// list.
+    /// The permission and subject that the request explicitly asks for. Only a denial of this pair is logged, so that
+    /// filtering subjects from a list logs nothing.
     pub asked: Option<(Right, Option<&'a str>)>,
 }
 
 impl Permissions<'_> {
-    /// Checks a permission. No subject means the whole registry or a context, whose settings anyone may read.
+    /// Whether the caller has a permission on `subject`. `None` stands for the whole registry or a context, whose
+    /// settings anyone may read.
     pub fn allow(&self, right: Right, subject: Option<&str>) -> bool {
         let (operation, resource) = match (subject.map(|subject| needed(right, subject)), right) {
             (Some((operation, topic)), _) => (operation, Resource::Topic(topic)),

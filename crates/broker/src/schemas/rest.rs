@@ -1,5 +1,5 @@
-//! Routes a REST request to this broker's current copy of the registry, to that copy once it has
-//! caught up, or to the leader.
+//! Routes REST requests. A request is either served from this broker's copy of the registry, after catching up if
+//! necessary, or forwarded to the leader of `_schemas`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::permissions::{Permissions, needed};
 use super::topic::{locate, new_topic, protector};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// A larger body is not parsed on the caller's thread.
+/// The maximum size of a request body that is parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
 const LARGE_BODY_BYTES: usize = 256 << 10;
 /// How long the response to a committed change waits for this broker's copy to catch up.
@@ -78,8 +78,8 @@ impl SchemaService {
                 return Ok(response);
             }
         }
-        // Decide locally first: most registrations repeat a known schema, and neither they nor rejections need to queue
-        // at the leader.
+        // Evaluate the request locally first. Most registrations repeat a known schema, and such requests, like
+        // rejected ones, need not queue at the leader.
         let fresh = self.fresh().await?;
         self.report_hidden_id(&fresh, caller, &request);
         let decision = self.decide_on(threads, fresh, caller, request).await?;
@@ -88,7 +88,7 @@ impl SchemaService {
         }
         self.await_quota(caller, &decision.records).await?;
         let response = self.write(caller, rest).await?;
-        // Catch up, so that the client's next request sees even a deletion in this broker's copy.
+        // Catch up with the leader, so that the client's next request to this broker sees the change, even a deletion.
         if !matches!(timeout(READ_BACK, self.fresh()).await, Ok(Ok(_))) {
             tracing::debug!("a change of the schema registry is not read back yet");
         }

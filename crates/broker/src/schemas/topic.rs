@@ -9,8 +9,8 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
-/// The feature that a broker with a registry listener registers. All releases store unknown feature names. The only
-/// level is 0, so the feature cannot be finalized.
+/// The feature by which a broker announces in its registration that it has a registry listener. Older controllers store
+/// it too, because all releases store unknown feature names. The only level is 0, so the feature cannot be finalized.
 pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
 
 /// The partition of `_schemas`, and its leader.
@@ -38,8 +38,8 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// A broker that serves a registry from this topic, in which case clients may neither write to nor delete the topic.
-/// Stopped brokers are included, because they may return.
+/// If `name` is the built-in registry's topic, returns a broker that serves the registry. Clients may then neither
+/// write to the topic nor delete it. Stopped brokers are included, because they may return.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;
@@ -49,7 +49,7 @@ pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig
     config.serves_schemas.then_some(config.node_id).or(other.map(|broker| broker.id))
 }
 
-/// `_schemas` has as many replicas as `__consumer_offsets`.
+/// Describes the `_schemas` topic to create. It has the same replication factor as `__consumer_offsets`.
 pub(crate) fn new_topic(config: &BrokerConfig) -> CreatableTopic {
     let settings = [
         (topic::CLEANUP_POLICY.name(), "compact".to_owned()),

@@ -21,7 +21,7 @@ use super::large;
 #[cfg(test)]
 mod tests;
 
-/// The most schemas that a connection remembers, counted per topic.
+/// The maximum number of schemas that a connection caches. A schema counts once for each topic that uses it.
 const MAX_KNOWN: usize = 4096;
 const MAX_SELECTOR_BYTES: usize = 16;
 /// Limits the size of a JSON value, because validation time grows with the size.
@@ -29,7 +29,7 @@ const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const MAX_TIME: Duration = Duration::from_secs(5);
 
-/// A schema in the keys (0) or values (1) of a topic.
+/// One use of a schema in a topic. The `usize` is 0 for record keys and 1 for record values.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
 /// The schemas known to be registered under the required subjects, in one revision of the registry.
@@ -55,7 +55,8 @@ impl KnownSchemas {
         if self.uses.contains(&(used, Vec::new())) {
             return Some(&[]);
         }
-        // No selector is a prefix of another, so only the greatest selector not above the payload can match.
+        // No selector is a prefix of another, so the only candidate is the last selector that sorts at or before the
+        // payload's first bytes.
         let beginning: Vec<u8> = framed.bytes().take(MAX_SELECTOR_BYTES).collect();
         let (_, selector) = self.uses.range((used, Vec::new())..=(used, beginning)).next_back()?;
         selects(selector, framed).then_some(selector.as_slice())
@@ -75,7 +76,7 @@ fn parts<'a>(rules: SchemaValidation, record: &RecordView<'a>) -> [(Part, Option
 
 /// Finds out whether all records of a batch have known schemas. It decodes no payload.
 pub struct QuickCheck<'a> {
-    /// `None` if the registry has changed since the schemas were cached.
+    /// The connection's cached schemas, or `None` if the registry has changed since they were cached.
     known: Option<&'a KnownSchemas>,
     topic: TopicId,
     rules: SchemaValidation,
@@ -111,7 +112,8 @@ impl<'a> QuickCheck<'a> {
         self.inspect_part(value, record);
     }
 
-    /// The fast path: nearly every record has the same prefix as the previous record, and costs one comparison.
+    /// Checks a record's key or value. Nearly every record has the same magic byte and schema ID as the previous
+    /// record, and then the check costs one comparison.
     #[inline(always)]
     fn inspect_part(&mut self, (part, checked): (Part, Option<Checked<'_>>), record: &RecordView<'_>) {
         let Some((strategy, data)) = checked else { return };
@@ -136,7 +138,7 @@ impl<'a> QuickCheck<'a> {
     }
 }
 
-/// The first record of a batch that does not pass.
+/// The first record of a batch that fails schema validation.
 #[derive(Debug, thiserror::Error)]
 #[error("the {part} of the record at position {index} of its batch {fault}")]
 pub struct Violation {

@@ -27,7 +27,7 @@ use crate::peers::Peers;
 /// The newest Produce version that identifies topics by name.
 const PRODUCE_VERSION: i16 = 12;
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// How long metadata of a new topic is waited for.
+/// How long to wait for a newly created topic to appear in the metadata.
 const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// The approximate size of each read and write.
@@ -96,7 +96,7 @@ impl DeadLetterTopics {
         let partition = partition % count;
         let leader = leader_of(topic, partition)
             .ok_or_else(|| DeadLetterError::Retriable(format!("partition {partition} of {name} has no leader")))?;
-        // The leader's limit applies; it may have been changed for that broker or for all.
+        // Use the leader's message size limit, which a per-broker or cluster-wide dynamic config may override.
         let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
         let max_message_bytes = in_force.and_then(|config| usize::try_from(config.max_message_bytes).ok());
@@ -194,7 +194,7 @@ impl Driver {
             if self.is_lost() || !self.is_leader() {
                 return;
             }
-            // The state is stored first, or the next leader would deliver these records again.
+            // Wait until the records' state is stored. Otherwise the next leader would deliver them again.
             if self.stored(change).await.is_err() {
                 continue;
             }
@@ -281,7 +281,7 @@ impl Driver {
                 return Ok((Vec::new(), letters.last.min(start - 1)));
             }
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
-            // A retry would not help. The letter still names the record's position.
+            // Retrying a corrupt batch would not help. The dead letter still gives the record's position.
             Err(FetchError::Corrupt) => return Ok((Vec::new(), letters.first)),
             Err(error) => return Err(DeadLetterError::Retriable(format!("reading records: {}", error.error_code()))),
         };
@@ -304,7 +304,7 @@ fn size_of(record: &Record) -> usize {
     BatchBuilder::new(Compression::None).append_record(record).uncompressed_size()
 }
 
-/// A dead letter, with Kafka's headers after those of the original.
+/// Builds a dead-letter record. Kafka's dead-letter headers follow the headers of the original record.
 fn letter(
     topic: &str,
     partition: i32,

@@ -16,10 +16,9 @@ use tokio::sync::watch;
 use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
 
-/// How long a member that fetches waits for the share coordinator.
+/// How long a share fetch waits for the share coordinator to return the partition's state.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a group that starts at the end of the log waits for the commit of records that are
-/// already acknowledged.
+/// How long loading a share partition waits for acknowledged writes to be committed, before it looks up the log end.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
@@ -53,7 +52,7 @@ struct Inner {
     is_archiving: bool,
     /// Whether this driver has ended. Its successor loads the stored state.
     has_ended: bool,
-    /// The members that have fetched since members were last woken.
+    /// The members to wake when records become available. A fetch adds its member, and a wake-up removes all members.
     waiting: HashMap<Str, DataWaker>,
     /// The group's limits at the last fetch.
     limits: Limits,
@@ -114,7 +113,7 @@ impl Driver {
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
         });
-        // The last leader may not have written all dead letters.
+        // An empty change starts writing any dead letters that the previous leader left unwritten.
         driver.change(|_, _| ());
         Ok(driver)
     }
@@ -201,7 +200,7 @@ impl Driver {
         inner.has_ended
     }
 
-    /// The next dead letters, and the number of the change that has to be stored before they are written.
+    /// Returns the next dead letters to write, and the sequence number of the state change that must be stored first.
     pub(super) fn next_dead_letters(&self) -> Option<(DeadLetters, u64)> {
         let mut inner = self.inner.lock();
         let letters = inner.kept.machine().dead_letters().filter(|_| !inner.has_ended);

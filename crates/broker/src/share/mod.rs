@@ -49,7 +49,7 @@ const IDLE: Duration = Duration::from_secs(300);
 /// The minimum time between two scans for idle share partitions.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A session's partitions. A fetch holds the lock until it responds.
+/// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
 /// The share groups' state of the partitions that this broker leads. Cheap to clone.
@@ -77,7 +77,7 @@ struct Slot {
 }
 
 impl ShareService {
-    /// Tasks that store changes run on `tokio`.
+    /// Creates the service. The tasks that persist state changes run on `tokio`.
     pub fn new(
         config: &ShareConfig,
         replicas: ReplicaManager,
@@ -174,7 +174,7 @@ impl ShareService {
         self.close(&Member { group: group.detached(), member: member.detached() }, None);
     }
 
-    /// As [`end`](Self::end), if the session is still the one with this id.
+    /// Like [`end`](Self::end), but does nothing if `id` is given and the member's session has a different ID.
     fn close(&self, member: &Member, id: Option<u64>) {
         let Some(limits) = self.0.sessions.remove(member, id) else { return };
         for driver in self.drivers_of(&member.group) {
@@ -188,7 +188,8 @@ impl ShareService {
         own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
-    /// Drops the idle drivers of a group without sessions, because an administrator may have reset its offsets.
+    /// Drops a group's idle drivers if the group has no sessions. An administrator may reset the offsets of such a
+    /// group, so its state must be reloaded on the next fetch.
     fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;

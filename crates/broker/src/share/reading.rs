@@ -14,10 +14,10 @@ use crate::reserved_read::read_reserved;
 /// How often a fetch skips deleted or aborted records and reads again, before other partitions get
 /// their turn.
 const MAX_READ_ATTEMPTS: usize = 10;
-/// The bytes of a fetch's first read, which shows how large the records are.
+/// The size of a fetch's first read, which is used to estimate the record size.
 const FIRST_READ: usize = 16 * 1024;
-/// A read has at most this many times the bytes of all reads before it, in case the first records
-/// were unusually large.
+/// Limits each read to this multiple of the bytes read so far. The estimated read size would be too high if the first
+/// records were unusually large.
 const MAX_GROWTH: usize = 8;
 
 #[cfg(test)]
@@ -46,8 +46,8 @@ impl AcquiredBatches {
     }
 }
 
-/// Reads batches in growing steps until they have enough records. The size of records is not known
-/// in advance, and the bytes that a request allows are usually far more than it can acquire.
+/// Reads batches with increasing read sizes until enough records are found. The record size is not known in advance,
+/// and a request's byte limit usually covers far more records than the member can acquire.
 struct Reading {
     /// The offset of the next read.
     next: Offset,
@@ -90,8 +90,8 @@ impl Reading {
         }
     }
 
-    /// The bytes of the next read, and whether its first batch may exceed them. `None` if enough
-    /// was read.
+    /// Returns the size limit of the next read and whether its first batch may exceed the limit, or `None` if reading
+    /// is finished.
     fn step(&self) -> Option<(usize, bool)> {
         if self.stop.is_some() || self.seen >= self.wanted {
             return None;
@@ -229,7 +229,7 @@ impl Driver {
     }
 }
 
-/// The batches that were read.
+/// Parses the fetched bytes into batches.
 ///
 /// # Errors
 /// CORRUPT_MESSAGE if a batch cannot be parsed.

@@ -11,7 +11,8 @@ use super::ShareGroupSettings;
 /// The most partitions in one session.
 const MAX_PARTITIONS: usize = 100_000;
 
-/// The partitions that a member fetches from. A fetch reads only those that are *due*, in turn.
+/// The partitions that a member fetches from. A fetch reads, in round-robin order, only the partitions that are *due*,
+/// meaning that they may have records for the member.
 ///
 /// A partition that had nothing for the member becomes due again when records are committed, its
 /// leader changes, the group's driver has records for the member, or a lock expires.
@@ -66,7 +67,7 @@ impl SessionPartitions {
         self.due.retain(|number| self.entries.contains_key(number));
     }
 
-    /// Makes all partitions due if the group's settings or the ACLs have changed.
+    /// Marks all partitions as due for a read if the group's settings or the ACLs have changed.
     pub fn use_terms(&mut self, terms: &ShareGroupSettings, acls: &Acls) {
         let before = self.terms.replace((terms.clone(), acls.clone()));
         if before.is_some() && before != self.terms {
@@ -84,7 +85,7 @@ impl SessionPartitions {
         self.waiter.take_changed().into_iter().for_each(|number| self.make_due(number));
     }
 
-    /// Takes the partition whose turn it is.
+    /// Removes and returns the next partition that is due for a read.
     pub fn take_due(&mut self) -> Option<TopicIdPartition> {
         let entry = self.entries.get_mut(&self.due.pop_front()?)?;
         entry.is_due = false;
@@ -106,7 +107,7 @@ impl SessionPartitions {
         Some(self.waiter.sender(number))
     }
 
-    /// Sets when a partition becomes due even without a wake-up; `None` for never.
+    /// Schedules another read of a partition after a delay, even if nothing wakes it. `None` cancels the timer.
     pub fn look_again(&mut self, at: TopicIdPartition, after: Option<Duration>) {
         if let Some(&number) = self.numbers.get(&at) {
             self.set_timer(number, after.map(|after| Instant::now() + after));

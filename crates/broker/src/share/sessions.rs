@@ -88,7 +88,8 @@ impl<P: Default> Sessions<P> {
         self.all.lock().by_member.get(member).filter(|session| session.owner == *principal).map(|session| session.id)
     }
 
-    /// Ends a session, if it has this id. Returns its limits.
+    /// Ends the member's session and returns its limits. Returns `None` if the member has no session, or if `id` is
+    /// given and does not match.
     pub fn remove(&self, member: &Member, id: Option<u64>) -> Option<Limits> {
         let mut all = self.all.lock();
         let session = all.by_member.get(member)?;

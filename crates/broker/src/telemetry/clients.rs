@@ -45,7 +45,7 @@ impl ReportingClient {
     }
 }
 
-/// What a client should send.
+/// The metrics that a client should push, and the push interval.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
     /// The subscription ID, which changes with the requested metrics and the interval.
@@ -77,7 +77,7 @@ impl Subscription {
         metrics.sort();
         metrics.dedup();
         if metrics.iter().any(|name| &**name == "*") {
-            // Clients before Kafka 4 do not know the asterisk.
+            // Clients before Kafka 4 do not understand `*`, so send the empty prefix, which matches all metrics.
             metrics = vec!["".into()];
         }
         let mut hasher = DefaultHasher::new();

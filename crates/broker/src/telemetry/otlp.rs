@@ -45,7 +45,7 @@ struct Metric {
 struct Numbers {
     #[prost(message, repeated, tag = "1")]
     data_points: Vec<NumberDataPoint>,
-    /// For sums: whether they only grow.
+    /// Whether the metric never decreases. Applies only to sums.
     #[prost(bool, tag = "3")]
     is_monotonic: bool,
 }
@@ -89,7 +89,7 @@ pub struct Point {
     pub is_counter: bool,
 }
 
-/// The values in a client's report, at most `limit`.
+/// Decodes at most `limit` data points from a client's report.
 ///
 /// # Errors
 /// The bytes are not valid OTLP metrics.

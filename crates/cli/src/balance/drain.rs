@@ -37,7 +37,7 @@ pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &
 /// have cordoned them for another reason.
 pub async fn name_cordoned(client: &Client, servers: &str) {
     for id in client.metadata().brokers.keys() {
-        // A broker that does not answer cannot be opened now either.
+        // A broker that does not respond cannot be opened now either.
         let disks = client.disks(*id).await.unwrap_or_default();
         if !disks.is_empty() && disks.iter().all(|disk| disk.is_cordoned) {
             say_cordoned(*id, servers);

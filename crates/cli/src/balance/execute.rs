@@ -345,7 +345,7 @@ impl<'a> PlanExecution<'a> {
     }
 
     /// Asks the receiving brokers how much they have. The figure is only shown, so one that does not
-    /// answer is left out.
+    /// respond is left out.
     async fn measure(&mut self) {
         if self.under_way.is_empty() {
             self.partial_bytes = 0;

@@ -19,7 +19,7 @@ impl Interrupt {
     /// Listens from now on.
     ///
     /// # Errors
-    /// The system refuses.
+    /// The system call fails.
     pub fn watch() -> Result<Interrupt, Failure> {
         let mut signals = EndSignals::listen_without_timeout()?;
         let (sender, asked) = watch::channel(false);

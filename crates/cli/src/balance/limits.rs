@@ -11,7 +11,7 @@ use raftsman_types::ErrorCode;
 
 /// How often the cluster is asked which moves are over.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// How long a cluster that does not answer is asked again.
+/// How long a cluster that does not respond is asked again.
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Topics whose settings are asked for at once.
@@ -43,7 +43,7 @@ pub async fn set(client: &Client, wanted: &Assignment, current: &Assignment, rat
     Ok(())
 }
 
-/// Changes settings, and repeats that while the outcome is unknown or no controller answers.
+/// Changes settings, and repeats that while the outcome is unknown or no controller responds.
 async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
     let began = Instant::now();
     loop {

@@ -38,7 +38,7 @@ impl ClusterSnapshot {
     /// Asks the brokers.
     ///
     /// # Errors
-    /// The cluster does not answer, or a broker that is to leave is unknown.
+    /// The cluster does not respond, or a broker that is to leave is unknown.
     pub async fn take(client: &Client, arguments: &BalanceArguments) -> Result<ClusterSnapshot, Failure> {
         let metadata = client.describe_topics(None).await?;
         let registered = client.registered_brokers().await?;

@@ -45,7 +45,7 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
     }
 }
 
-/// The brokers without room for anything, with the used part of their disks in percent.
+/// The brokers without space for anything, with the used part of their disks in percent.
 fn full(survey: &ClusterSnapshot) -> impl Iterator<Item = (BrokerId, u64)> {
     let full = survey.disks.iter().filter(|(_, space)| space.capacity(0, survey.max_disk_usage) == 0);
     full.map(|(id, space)| (*id, percent(space.used, *space)))

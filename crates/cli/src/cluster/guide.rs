@@ -22,7 +22,7 @@ pub struct NodeSummary {
     pub proxy: Option<String>,
 }
 
-/// What to type next. `program` is how the user calls this program, and `secure` the folder with
+/// What to type next. `program` is how the user calls this program, and `secure` the directory with
 /// the files of a secured cluster.
 pub fn text(
     program: &str,

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 
 use raftsman_settings::{Setting, node};
 
-/// The addresses and the folder of one node of a local cluster.
+/// The addresses and the directory of one node of a local cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeLocation {
     /// Where clients and other brokers reach it.
@@ -16,7 +16,7 @@ pub struct NodeLocation {
     pub registry: Option<SocketAddr>,
     /// Where clients reach its HTTP proxy, if it has one.
     pub proxy: Option<SocketAddr>,
-    /// The folder of its data and its log.
+    /// The directory of its data and its log.
     pub directory: PathBuf,
 }
 

@@ -142,7 +142,7 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     };
     check_settings(&layouts, arguments)?;
     ports::check(&layouts)?;
-    // All folders are created first, because the next start counts them.
+    // All directories are created first, because the next start counts them.
     for layout in &layouts {
         let directory = &layout.place.directory;
         std::fs::create_dir_all(directory)
@@ -251,7 +251,7 @@ fn spare_port(port: Option<u16>) -> Option<u16> {
     ListeningSocket::bind_address((Ipv4Addr::LOCALHOST, port).into()).is_ok().then_some(port)
 }
 
-/// Refuses a folder whose cluster has another number of nodes, and one that `log.dirs` cannot name.
+/// Rejects a directory whose cluster has another number of nodes, and one that `log.dirs` cannot name.
 fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
     let shown = directory.display();
     if directory.to_string_lossy().contains(',') {

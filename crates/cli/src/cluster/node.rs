@@ -53,7 +53,7 @@ impl Node {
     /// Starts the process. Call this on the main thread, because the node may end with the calling thread.
     ///
     /// # Errors
-    /// Its folder or log cannot be written, or the process cannot be made.
+    /// Its directory or log cannot be written, or the process cannot be made.
     pub fn start(&mut self) -> Result<(), StartError> {
         self.start_with(&|_| Ok(()))
     }
@@ -122,7 +122,7 @@ impl Node {
     /// SIGKILL, and waits until the process is gone.
     ///
     /// # Errors
-    /// The kernel refuses.
+    /// The system call fails.
     pub async fn kill(&mut self) -> io::Result<()> {
         match self.child.take() {
             Some(mut child) => child.kill().await,

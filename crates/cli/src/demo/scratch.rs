@@ -8,7 +8,7 @@ use raftsman_tools::output::complain;
 
 use crate::cluster::NodeLocation;
 
-/// A folder for the data of one demo, removed in the end unless it is worth looking at.
+/// A directory for the data of one demo, removed in the end unless it is worth looking at.
 #[derive(Debug)]
 pub struct Scratch {
     directory: PathBuf,
@@ -16,7 +16,7 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Makes the folder, among the system's temporary ones.
+    /// Makes the directory, among the system's temporary ones.
     ///
     /// # Errors
     /// It cannot be made.
@@ -27,7 +27,7 @@ impl Scratch {
         Ok(Scratch { directory, is_kept: false })
     }
 
-    /// Leaves the folder there, and says where that is.
+    /// Leaves the directory there, and says where that is.
     pub fn keep(&mut self) -> &PathBuf {
         self.is_kept = true;
         &self.directory

@@ -10,14 +10,14 @@ use tokio::time::{Instant, timeout_at};
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Directories {
     pub failed: Vec<String>,
-    /// Directories with no more free space than their reserve. Produce is refused there.
+    /// Directories with no more free space than their reserve. Produce is rejected there.
     pub full: Vec<String>,
     /// Topics in the directories that the user may not describe, so their state is unknown.
     pub denied_topics: Vec<String>,
 }
 
 /// What brokers say of their log directories. All are asked at once. A broker that does not
-/// answer in time, or refuses, is left out.
+/// respond in time, or rejects the request, is left out.
 pub async fn ask(client: &Client, cluster: &ClusterDescription, visible: &Metadata, deadline: Instant) -> Directories {
     let asked = cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| async {
         let node_id = broker.node_id;

@@ -12,7 +12,7 @@ use super::nodes::is_reachable;
 
 #[derive(Debug, Default)]
 pub struct Leaders {
-    /// Partitions whose leader refuses or does not answer.
+    /// Partitions whose leader rejects the request or does not respond.
     pub unserved: BTreeMap<TopicPartition, ClientError>,
     /// Brokers whose advertised address takes no connection from this machine. That is usual in a
     /// container, and says nothing about them.

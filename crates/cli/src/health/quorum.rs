@@ -24,7 +24,7 @@ pub enum Quorum {
     Denied(String),
     /// The server does not know the request.
     Unsupported(String),
-    /// No active controller answers.
+    /// No active controller responds.
     Silent(String),
 }
 

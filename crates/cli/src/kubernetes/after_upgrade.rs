@@ -47,7 +47,7 @@ pub async fn run(arguments: &AfterUpgradeArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Repeats a step while the cluster does not answer.
+/// Repeats a step while the cluster does not respond.
 async fn persist<T>(deadline: Instant, step: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
     let may_pass = |error: &ClientError| error.is_retriable() || error.code().is_none();
     loop {

@@ -38,7 +38,7 @@ impl Release {
 
     /// The brokers that hold replicas and have no pod in this release, with the number of replicas.
     pub async fn stranded_replicas(&self, client: &Client) -> Result<BTreeMap<i32, usize>, Failure> {
-        // A client without rights, or a broker without a quorum, might see too few topics. For them
+        // A client without permissions, or a broker without a quorum, might see too few topics. For them
         // this request fails.
         client.describe_quorum().await?;
         let metadata = client.describe_topics(None).await?;

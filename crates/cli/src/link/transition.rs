@@ -224,7 +224,7 @@ fn progress(link: &DescribedLink, is_final: fn(&str) -> bool) -> String {
     for reasons in [problem_notes(link), messages(link, |_| true), waits] {
         lines.extend(reasons.into_iter().take(REASONS_SHOWN));
     }
-    // A source that only throttles the fetches still answers the link coordinator.
+    // A source that only throttles the fetches still responds to the link coordinator.
     let is_lost = is_source_unreadable(link) && Summary::of_topics(&link.topics).is_unavailable;
     if is_lost && link.topics.iter().any(|topic| topic.state == "promoting") {
         lines.extend(link.sync_error.as_ref().map(ToString::to_string));

@@ -164,7 +164,7 @@ async fn restore(restore: &Restore<'_>) -> Result<ExitCode, Failure> {
         restore.problem(format_args!("The schemas could not be checked: {error}"));
     }
     groups::restore_groups(restore, &restored).await;
-    // These come last, because they may take away this client's rights or slow it down.
+    // These come last, because they may take away this client's permissions or slow it down.
     if is_whole {
         settings::restore_access(restore).await;
     }
@@ -213,7 +213,7 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
         )));
     };
     let own = bucket_settings(arguments.bucket_config.as_deref())?;
-    // A shared folder may be mounted at another path here.
+    // A shared directory may be mounted at another path here.
     let is_directory = |url: &String| url.starts_with("file://");
     let is_here = |url: &String| url.strip_prefix("file://").is_some_and(|path| Path::new(path).is_dir());
     let url = match BucketConfig::url_in(&|name| own.get(name).cloned()).map_err(invalid_bucket)? {

@@ -132,7 +132,7 @@ async fn restore_topic(
     Ok(())
 }
 
-/// Also learns, before anything is copied, whether the cluster would refuse the topic.
+/// Also learns, before anything is copied, whether the cluster would reject the topic.
 async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure> {
     let mut reason = String::new();
     for id in plan.ids(&restore.target.cluster_id, restore.arguments.as_of) {

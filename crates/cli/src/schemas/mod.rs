@@ -16,7 +16,7 @@ use raftsman_tools::schema_registry::{LATEST, read_schema_file};
 
 use remote::{Destination, RegistryArguments};
 
-/// The exit code if there is no answer. It is also clap's, for wrong arguments.
+/// The exit code if there is no response. It is also clap's, for wrong arguments.
 const NO_RESPONSE: u8 = 2;
 
 /// `raftsman schemas`.

@@ -1,4 +1,4 @@
-//! The actions of `raftsman schemas` that ask a registry. Each returns whether the answer is yes.
+//! The actions of `raftsman schemas` that ask a registry. Each returns whether the result is positive.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::Parser;
 
-/// The codes with which a registry refuses a schema as incompatible or invalid.
+/// The codes with which a registry rejects a schema as incompatible or invalid.
 const REJECTED_SCHEMA: [u64; 3] = [409, 40901, 42201];
 
 #[derive(Debug, Args)]

@@ -41,7 +41,7 @@ fn file(name: impl Into<PathBuf>, mode: u32, text: impl Into<String>) -> NewFile
 pub struct SecurityDirectory<'a>(pub &'a Path);
 
 impl SecurityDirectory<'_> {
-    /// `None` if the folder has no cluster.
+    /// `None` if the directory has no cluster.
     pub fn plan(&self) -> Result<Option<Plan>, String> {
         let path = self.0.join(PLAN);
         match fs::read_to_string(&path) {
@@ -71,7 +71,7 @@ impl SecurityDirectory<'_> {
         for id in 1..=plan.nodes.len() {
             files.extend(node_files(plan, id, &authority, days, Some(&initial_user))?);
         }
-        // The plan comes last: a folder that has it is complete.
+        // The plan comes last: a directory that has it is complete.
         files.push(file(PLAN, PUBLIC, plan.to_text()));
         self.write_new(&files)
     }

@@ -133,7 +133,7 @@ fn ids_of(plan: &Plan, hosts: &[Hosts]) -> Result<Vec<usize>, String> {
     if hosts.is_empty() { Ok(all.collect()) } else { hosts.iter().map(id).collect() }
 }
 
-/// Makes the files for nodes on this machine, unless the folder has them. Returns the properties
+/// Makes the files for nodes on this machine, unless the directory has them. Returns the properties
 /// file that all these nodes start from.
 pub fn prepare_local(dir: &Path, port: u16) -> Result<PathBuf, String> {
     let directory = SecurityDirectory(dir);

@@ -57,7 +57,7 @@ pub struct Plan {
     /// The port for clients. Controllers have the next, and brokers the one after that.
     pub port: u16,
     pub admin: String,
-    /// Where the nodes' folders are on their machines.
+    /// Where the nodes' directories are on their machines.
     pub install_dir: PathBuf,
 }
 
@@ -121,7 +121,7 @@ impl Plan {
     }
 }
 
-/// The highest port for clients that leaves room for the other two.
+/// The highest port for clients that leaves space for the other two.
 pub const LAST_PORT: u16 = u16::MAX - 2;
 
 fn value<T: FromStr>(values: &BTreeMap<String, String>, key: &str) -> Result<T, String> {

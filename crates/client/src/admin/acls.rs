@@ -14,7 +14,7 @@ impl Client {
     /// Creates ACLs, all at the same moment. Those that exist are no error.
     ///
     /// # Errors
-    /// The first refusal, or no server answered. The ACLs that were not refused exist.
+    /// The first rejection, or no server responded. The ACLs that were not rejected exist.
     pub async fn create_acls(&self, creations: Vec<AclCreation>) -> Result<(), ClientError> {
         let what = "creating ACLs";
         let response = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
@@ -24,7 +24,7 @@ impl Client {
     /// Deletes the ACLs that match one of the filters, and returns how many matched.
     ///
     /// # Errors
-    /// The first refusal, or no server answered. The filters that were not refused took effect.
+    /// The first rejection, or no server responded. The filters that were not rejected took effect.
     pub async fn delete_acls(&self, filters: Vec<DeleteAclsFilter>) -> Result<usize, ClientError> {
         let what = "deleting ACLs";
         let response = self.ask_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
@@ -39,7 +39,7 @@ impl Client {
     /// The ACLs that match a filter, in the form that would create them.
     ///
     /// # Errors
-    /// The server's refusal, or no server answered.
+    /// The server rejected the request, or no server responded.
     pub async fn describe_acls(&self, filter: DeleteAclsFilter) -> Result<Vec<AclCreation>, ClientError> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type_filter,

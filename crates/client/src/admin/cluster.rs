@@ -69,7 +69,7 @@ impl Client {
     /// The cluster's id, controller and brokers.
     ///
     /// # Errors
-    /// No server answered within the API timeout.
+    /// No server responded within the API timeout.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
         let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
         check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
@@ -130,7 +130,7 @@ impl Client {
     /// Forgets a broker that is stopped for good.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn unregister_broker(&self, broker_id: i32) -> Result<(), ClientError> {
         let request = UnregisterBrokerRequest { broker_id };
         let response = self.any_connection().await?.request(&request, UNREGISTER_BROKER_VERSION).await?;
@@ -152,7 +152,7 @@ impl Client {
     /// The APIs that a broker serves, with their versions.
     ///
     /// # Errors
-    /// The broker does not answer.
+    /// The broker does not respond.
     pub async fn node_versions(&self, node_id: i32) -> Result<NodeVersions, ClientError> {
         let response = ask_versions(&*self.broker(node_id).await?).await?;
         let mut apis: Vec<ApiVersionRange> = response

@@ -41,7 +41,7 @@ pub struct ConfigResource {
 }
 
 impl ConfigResource {
-    /// The only broker that can answer for this resource, if there is one.
+    /// The only broker that can handle requests for this resource, if there is one.
     fn node_id(&self) -> Option<i32> {
         match self.kind {
             ResourceKind::Broker | ResourceKind::BrokerLogger => self.name.parse().ok(),
@@ -121,7 +121,7 @@ impl Client {
     /// The settings of one resource, with the synonyms of each.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_configs(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![described(resource.kind, &resource.name)],
@@ -139,7 +139,7 @@ impl Client {
     /// The settings of topics, in the order asked for.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_topic_configs(&self, topics: &[&str]) -> Result<Vec<Vec<ConfigEntry>>, ClientError> {
         let resources = topics.iter().map(|name| described(ResourceKind::Topic, name)).collect();
         let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
@@ -148,10 +148,10 @@ impl Client {
         topics.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect()
     }
 
-    /// One setting of topics, by topic. Topics that are refused or have no value are left out.
+    /// One setting of topics, by topic. Topics that are rejected or have no value are left out.
     ///
     /// # Errors
-    /// No server answered.
+    /// No server responded.
     pub async fn topic_config(&self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
         let resource = |name: &&str| DescribeConfigsResource {
             configuration_keys: Some(vec![Str::copy_from(key)]),
@@ -169,7 +169,7 @@ impl Client {
     /// One setting of a broker, `None` where it has no value.
     ///
     /// # Errors
-    /// The broker's refusal, or it did not answer.
+    /// The broker rejected the request, or it did not respond.
     pub async fn broker_config(&self, node_id: i32, key: &str) -> Result<Option<String>, ClientError> {
         let mut resource = described(ResourceKind::Broker, &node_id.to_string());
         resource.configuration_keys = Some(vec![Str::copy_from(key)]);
@@ -182,7 +182,7 @@ impl Client {
     /// Changes settings of one resource, all or none.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
         let configs = changes.iter().map(|change| {
             let (name, config_operation, value) = match change {
@@ -210,7 +210,7 @@ impl Client {
     /// The names of all resources of a kind that have settings.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn list_config_resources(&self, kind: ResourceKind) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8] };
         let response = self.ask_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;

@@ -44,7 +44,7 @@ impl Client {
     /// know the protocol.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_consumer_group(
         &self,
         group_id: &str,

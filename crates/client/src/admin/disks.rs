@@ -37,7 +37,7 @@ impl Client {
     /// The registered brokers, by id. Servers before Kafka 4 leave out fenced ones.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn registered_brokers(&self) -> Result<Vec<RegisteredBroker>, ClientError> {
         let response = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
         check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
@@ -54,7 +54,7 @@ impl Client {
     /// The log directories of a broker that are not offline.
     ///
     /// # Errors
-    /// The broker is not among the live ones, does not answer, or refuses.
+    /// The broker is not among the live ones, does not respond, or rejects the request.
     pub async fn disks(&self, node_id: i32) -> Result<Vec<Disk>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;

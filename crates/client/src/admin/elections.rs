@@ -26,7 +26,7 @@ impl Client {
     /// returned.
     ///
     /// # Errors
-    /// The broker refused the whole request, or no server answered. Each partition has its own
+    /// The broker rejected the whole request, or no server responded. Each partition has its own
     /// result.
     pub async fn elect_leaders(
         &self,

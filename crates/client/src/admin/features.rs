@@ -57,7 +57,7 @@ impl Client {
     /// The features of the cluster.
     ///
     /// # Errors
-    /// No server answered.
+    /// No server responded.
     pub async fn describe_features(&self) -> Result<FeaturesDescription, ClientError> {
         let ask = async || ask_versions(&*self.any_connection().await?).await;
         let response = self.retried("describing features", ask).await?;
@@ -76,7 +76,7 @@ impl Client {
     /// Changes levels of features, all or none. With `validate_only` they are only checked.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn update_features(&self, updates: &[FeatureUpdate], validate_only: bool) -> Result<(), ClientError> {
         let feature_updates = updates.iter().map(|update| FeatureUpdateKey {
             feature: Str::copy_from(&update.name),

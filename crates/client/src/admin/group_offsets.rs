@@ -35,7 +35,7 @@ impl Client {
     /// All that a group has committed; nothing for a group that does not exist.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn committed_offsets(
         &self,
         group_id: &str,
@@ -69,7 +69,7 @@ impl Client {
     /// Commits offsets for a group without members.
     ///
     /// # Errors
-    /// `UNKNOWN_MEMBER_ID` while the group has members, another refusal, or no server answered.
+    /// `UNKNOWN_MEMBER_ID` while the group has members, another error, or no server responded.
     pub async fn alter_offsets(
         &self,
         group_id: &str,
@@ -114,7 +114,7 @@ impl Client {
     /// Deletes what a group has committed for partitions.
     ///
     /// # Errors
-    /// The broker's refusal of the whole request, or no server answered. Each partition has its own
+    /// The broker rejected the whole request, or no server responded. Each partition has its own
     /// result.
     pub async fn delete_offsets(
         &self,

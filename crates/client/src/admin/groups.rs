@@ -63,7 +63,7 @@ impl Client {
     /// The groups of all brokers, in these states and of these types; empty lists allow all.
     ///
     /// # Errors
-    /// A broker does not answer, or refuses.
+    /// A broker does not respond, or rejects the request.
     pub async fn list_groups(&self, states: &[String], types: &[String]) -> Result<Vec<GroupListing>, ClientError> {
         let strings = |texts: &[String]| texts.iter().map(|text| Str::copy_from(text)).collect();
         let request = ListGroupsRequest { states_filter: strings(states), types_filter: strings(types) };
@@ -90,7 +90,7 @@ impl Client {
     /// A group of consumers, of either protocol, with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND` from servers that say so, another refusal, or no server answered.
+    /// `GROUP_ID_NOT_FOUND` from servers that say so, another error, or no server responded.
     pub async fn describe_group(&self, group_id: &str) -> Result<GroupDescription, ClientError> {
         let request =
             DescribeGroupsRequest { groups: vec![Str::copy_from(group_id)], include_authorized_operations: false };
@@ -116,8 +116,8 @@ impl Client {
     /// Deletes a group with its offsets.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP` while it has members, `GROUP_ID_NOT_FOUND`, another refusal, or no server
-    /// answered.
+    /// `NON_EMPTY_GROUP` while it has members, `GROUP_ID_NOT_FOUND`, another error, or no server
+    /// responded.
     pub async fn delete_group(&self, group_id: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest { groups_names: vec![Str::copy_from(group_id)] };
         let ask = async || {
@@ -132,7 +132,7 @@ impl Client {
     /// Removes members from a group, as if they had left.
     ///
     /// # Errors
-    /// The broker's refusal, for one member at least, or no server answered.
+    /// The broker rejected the request, for one member at least, or no server responded.
     pub async fn remove_members(&self, group_id: &str, members: &[GroupMember]) -> Result<(), ClientError> {
         let identity = |member: &GroupMember| MemberIdentity {
             // A static member is removed by its instance id.

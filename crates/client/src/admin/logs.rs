@@ -51,7 +51,7 @@ impl Client {
     /// Deletes the records below these offsets; -1 means the high watermark. Returns each
     /// partition's low watermark once no live replica has the records.
     pub async fn delete_records(&self, offsets: &BTreeMap<TopicPartition, i64>) -> ByPartition<i64> {
-        // The leader waits for its followers, so the answer may come a little after the request's
+        // The leader waits for its followers, so the response may come a little after the request's
         // timeout.
         let max_wait = self.options().request_timeout + self.options().request_timeout / 2;
         self.ask_leaders(
@@ -79,7 +79,7 @@ impl Client {
     /// on after that.
     ///
     /// # Errors
-    /// The broker is not among the live ones, or does not answer.
+    /// The broker is not among the live ones, or does not respond.
     pub async fn alter_replica_log_dirs(
         &self,
         node_id: i32,
@@ -113,7 +113,7 @@ impl Client {
     /// The log directories of a broker with all replicas in them.
     ///
     /// # Errors
-    /// The broker is not among the live ones, does not answer, or refuses.
+    /// The broker is not among the live ones, does not respond, or rejects the request.
     pub async fn describe_log_dirs(&self, node_id: i32) -> Result<Vec<LogDirDescription>, ClientError> {
         let request = DescribeLogDirsRequest { topics: None };
         let connection = self.connection(node_id, Lane::Ordinary).await?;

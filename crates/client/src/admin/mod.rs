@@ -98,7 +98,7 @@ impl Client {
         }
     }
 
-    /// Sends a request that may be repeated to any broker, again and again until one answers.
+    /// Sends a request that may be repeated to any broker, again and again until one responds.
     async fn ask_any<R: Request>(&self, request: &R, highest: i16, what: &str) -> Result<R::Response, ClientError> {
         self.retried(what, async || self.any_connection().await?.request(request, highest).await).await
     }
@@ -106,7 +106,7 @@ impl Client {
     /// The broker that coordinates a consumer group.
     ///
     /// # Errors
-    /// No broker does at the moment, or no server answered.
+    /// No broker does at the moment, or no server responded.
     pub async fn group_coordinator(&self, group_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Group(group_id)).await
     }
@@ -114,7 +114,7 @@ impl Client {
     /// The broker that coordinates a transactional id.
     ///
     /// # Errors
-    /// No broker does at the moment, or no server answered.
+    /// No broker does at the moment, or no server responded.
     pub async fn transaction_coordinator(&self, transactional_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Transaction(transactional_id)).await
     }
@@ -154,7 +154,7 @@ impl Client {
         })
     }
 
-    /// Asks the leaders of partitions, again where a leader moved or did not answer. `ask` sends
+    /// Asks the leaders of partitions, again where a leader moved or did not respond. `ask` sends
     /// one leader the request for its partitions.
     async fn ask_leaders<T, F: Future<Output = Result<ByPartition<T>, ClientError>>>(
         &self,
@@ -272,7 +272,7 @@ fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&Arc<str>, Vec<i32>> {
     topics
 }
 
-/// A partition named in an answer.
+/// A partition named in a response.
 fn at(topic: &Str, partition: i32) -> TopicPartition {
     TopicPartition { topic: Arc::from(topic.as_str()), partition }
 }

@@ -50,7 +50,7 @@ impl Client {
     /// The new offsets of a group that now has the offsets `current`. Nothing is committed.
     ///
     /// # Errors
-    /// A partition does not exist, has no offset to shift, or its leader does not answer.
+    /// A partition does not exist, has no offset to shift, or its leader does not respond.
     pub async fn plan_reset(
         &self,
         partitions: Vec<TopicPartition>,
@@ -82,7 +82,7 @@ impl Client {
     /// The offset of each partition at some point; its end if no record is that recent.
     ///
     /// # Errors
-    /// A partition does not exist, or its leader does not answer.
+    /// A partition does not exist, or its leader does not respond.
     pub async fn plan_at(&self, partitions: Vec<TopicPartition>, wanted: OffsetAt) -> Result<OffsetPlan, ClientError> {
         let mut plan = OffsetPlan::new();
         let mut without = Vec::new();
@@ -101,7 +101,7 @@ impl Client {
     /// Moves offsets that lie outside of their logs to the nearer end.
     ///
     /// # Errors
-    /// A partition does not exist, or its leader does not answer.
+    /// A partition does not exist, or its leader does not respond.
     pub async fn plan_within_logs(&self, wanted: Offsets) -> Result<OffsetPlan, ClientError> {
         let partitions: Vec<TopicPartition> = wanted.keys().cloned().collect();
         let starts = self.plan_at(partitions.clone(), OffsetAt::Earliest).await?;

@@ -84,7 +84,7 @@ impl Client {
     }
 
     /// The partitions that no leader serves within `max_wait`, each with its last error. The metadata
-    /// cannot tell that: it also names leaders that refuse every request. Partitions that do not
+    /// cannot tell that: it also names leaders that reject every request. Partitions that do not
     /// exist are left out.
     pub async fn unserved_partitions(
         &self,

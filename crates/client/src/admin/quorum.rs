@@ -14,7 +14,7 @@ use crate::connection::check;
 use crate::{Client, ClientError};
 
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
-/// In this version the answer comes once the change is committed.
+/// In this version the response comes once the change is committed.
 const ADD_RAFT_VOTER_VERSION: i16 = 0;
 const REMOVE_RAFT_VOTER_VERSION: i16 = 0;
 /// The topic that stands for the metadata in the request.
@@ -64,7 +64,7 @@ impl Client {
     /// The state of the metadata quorum.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_quorum(&self) -> Result<QuorumDescription, ClientError> {
         let partitions = vec![DescribeQuorumPartition { partition_index: 0 }];
         let topic = DescribeQuorumTopic { topic_name: Str::from(METADATA_TOPIC), partitions };
@@ -98,7 +98,7 @@ impl Client {
     /// Makes a controller that follows the metadata a voter (KIP-853).
     ///
     /// # Errors
-    /// The refusal, or no server answered. Then the change may still be made.
+    /// The request was rejected, or no server responded. Then the change may still be made.
     pub async fn add_voter(
         &self,
         node_id: i32,
@@ -125,7 +125,7 @@ impl Client {
     /// Removes a controller from the voters (KIP-853).
     ///
     /// # Errors
-    /// The refusal, or no server answered. Then the change may still be made.
+    /// The request was rejected, or no server responded. Then the change may still be made.
     pub async fn remove_voter(&self, node_id: i32, directory_id: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: node_id, voter_directory_id: directory_id };
         let response = self.any_connection().await?.request(&request, REMOVE_RAFT_VOTER_VERSION).await?;

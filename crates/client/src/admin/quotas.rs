@@ -30,7 +30,7 @@ impl Client {
     /// Sets quotas of an entity by their keys, and removes those whose value is `None`.
     ///
     /// # Errors
-    /// The controller's refusal, or no server answered.
+    /// The controller rejected the request, or no server responded.
     pub async fn alter_quotas(&self, entity: &QuotaEntity, changes: &[(&str, Option<f64>)]) -> Result<(), ClientError> {
         let entity = entity.iter().map(|(entity_type, name)| EntityData {
             entity_type: Str::copy_from(entity_type),
@@ -52,7 +52,7 @@ impl Client {
     /// by key. Without filters, all quotas.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_quotas(
         &self,
         filters: &[(&str, QuotaFilter)],

@@ -11,7 +11,7 @@ use super::{ByPartition, at};
 use crate::connection::check;
 use crate::{Client, ClientError};
 
-/// Version 1 can refuse another number of replicas.
+/// Version 1 can reject a different number of replicas.
 const ALTER_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 const LIST_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 
@@ -31,7 +31,7 @@ impl Client {
     /// All partitions whose replicas are being moved.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn list_reassignments(&self) -> Result<Vec<Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
         let response = self.ask_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
@@ -51,7 +51,7 @@ impl Client {
     /// a move and leaves them where they are.
     ///
     /// # Errors
-    /// The broker's refusal of the whole request, or no server answered. Each partition has its own
+    /// The broker rejected the whole request, or no server responded. Each partition has its own
     /// result.
     pub async fn alter_reassignments(
         &self,

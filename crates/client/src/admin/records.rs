@@ -42,14 +42,14 @@ impl Client {
     /// Reads a part of a partition with one request to its leader.
     ///
     /// # Errors
-    /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another refusal, a
-    /// batch that cannot be read, or no server answered.
+    /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another error, a
+    /// batch that cannot be read, or no server responded.
     pub async fn read_records(&self, at: &TopicPartition, read: ReadRequest) -> Result<ReadRecords, ClientError> {
         self.retried("reading records", async || {
             let seen = self.metadata();
             let done = self.read_once(at, read).await;
             if done.as_ref().is_err_and(ClientError::is_retriable) {
-                // The leader may have moved. If nobody answers, the next attempt reports it.
+                // The leader may have moved. If no server responds, the next attempt reports it.
                 let _ = self.refresh(seen.version, &[&at.topic]).await;
             }
             done

@@ -52,7 +52,7 @@ impl Client {
     /// A share group with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
+    /// `GROUP_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn describe_share_group(&self, group_id: &str) -> Result<ShareGroupDescription, ClientError> {
         let group_ids = vec![Str::copy_from(group_id)];
         let request = ShareGroupDescribeRequest { group_ids, include_authorized_operations: false };
@@ -69,7 +69,7 @@ impl Client {
     /// The positions of a share group in the partitions that it reads.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
+    /// `GROUP_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn share_offsets(&self, group_id: &str) -> Result<BTreeMap<TopicPartition, ShareOffset>, ClientError> {
         let group = DescribeShareGroupOffsetsRequestGroup { group_id: Str::copy_from(group_id), topics: None };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
@@ -101,7 +101,7 @@ impl Client {
     /// Sets the offsets of a share group without members.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP`, another refusal, for one partition at least, or no server answered.
+    /// `NON_EMPTY_GROUP`, another error, for one partition at least, or no server responded.
     pub async fn alter_share_offsets(
         &self,
         group_id: &str,
@@ -138,7 +138,7 @@ impl Client {
     /// Makes a share group without members forget topics.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP`, another refusal of the whole request, or no server answered. Each topic
+    /// `NON_EMPTY_GROUP`, another error for the whole request, or no server responded. Each topic
     /// has its own result.
     pub async fn delete_share_offsets(
         &self,

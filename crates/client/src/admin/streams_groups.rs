@@ -77,7 +77,7 @@ impl Client {
     /// A streams group with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
+    /// `GROUP_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn describe_streams_group(&self, group_id: &str) -> Result<StreamsGroupDescription, ClientError> {
         let group_ids = vec![Str::copy_from(group_id)];
         let request = StreamsGroupDescribeRequest { group_ids, ..Default::default() };

@@ -36,7 +36,7 @@ impl Client {
     /// longest.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn create_token(
         &self,
         owner: Option<&(String, String)>,
@@ -69,7 +69,7 @@ impl Client {
     /// Returns the new expiry. A period of -1 is the cluster's longest.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn renew_token(&self, hmac: &[u8], renew_period_ms: i64) -> Result<i64, ClientError> {
         let what = "renewing a delegation token";
         let request = RenewDelegationTokenRequest { hmac: Bytes::copy_from_slice(hmac), renew_period_ms };
@@ -80,7 +80,7 @@ impl Client {
     /// Returns the new expiry. A period of -1 removes the token.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn expire_token(&self, hmac: &[u8], expiry_time_period_ms: i64) -> Result<i64, ClientError> {
         let request = ExpireDelegationTokenRequest { hmac: Bytes::copy_from_slice(hmac), expiry_time_period_ms };
         let response = self.any_connection().await?.request(&request, EXPIRE_VERSION).await?;
@@ -91,7 +91,7 @@ impl Client {
     /// The tokens that name one of these principals; without any, all that this client may see.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn describe_tokens(&self, owners: &[(String, String)]) -> Result<Vec<TokenDescription>, ClientError> {
         let what = "describing delegation tokens";
         let owner = |(principal_type, principal_name)| DescribeDelegationTokenOwner { principal_type, principal_name };

@@ -23,7 +23,7 @@ const CREATE_TOPICS_VERSION: i16 = 7;
 const DELETE_TOPICS_VERSION: i16 = 6;
 const CREATE_PARTITIONS_VERSION: i16 = 3;
 const DESCRIBE_TOPIC_PARTITIONS_VERSION: i16 = 0;
-/// Partitions in one answer, Kafka's own default.
+/// Partitions in one response, Kafka's own default.
 const PARTITIONS_PER_RESPONSE: i32 = 2_000;
 
 /// A topic to create.
@@ -54,7 +54,7 @@ impl Client {
     /// Creates a topic. With `validate_only` it is only checked.
     ///
     /// # Errors
-    /// The broker's refusal, such as `TOPIC_ALREADY_EXISTS`, or no server answered.
+    /// The broker returned an error, such as `TOPIC_ALREADY_EXISTS`, or no server responded.
     pub async fn create_topic(&self, topic: &NewTopic, validate_only: bool) -> Result<(), ClientError> {
         let by_hand = !topic.assignments.is_empty();
         let assignments = topic.assignments.iter().zip(0..);
@@ -82,7 +82,7 @@ impl Client {
     /// Deletes a topic.
     ///
     /// # Errors
-    /// The broker's refusal, such as `UNKNOWN_TOPIC_OR_PARTITION`, or no server answered.
+    /// The broker returned an error, such as `UNKNOWN_TOPIC_OR_PARTITION`, or no server responded.
     pub async fn delete_topic(&self, name: &str) -> Result<(), ClientError> {
         self.until_accepted(|| async {
             let topic = DeleteTopicState { name: Some(Str::copy_from(name)), topic_id: Uuid::ZERO };
@@ -107,7 +107,7 @@ impl Client {
     /// Raises the number of a topic's partitions to `count`.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn create_partitions(&self, name: &str, count: i32) -> Result<(), ClientError> {
         self.create_partitions_on(name, count, &[]).await
     }
@@ -116,7 +116,7 @@ impl Client {
     /// new partition; if it is empty, the cluster chooses.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn create_partitions_on(
         &self,
         name: &str,
@@ -136,7 +136,7 @@ impl Client {
         .await
     }
 
-    /// Repeats a call while `controller_mutation_rate` refuses it, until the API timeout is over.
+    /// Repeats a call while `controller_mutation_rate` rejects it, until the API timeout is over.
     ///
     /// Also retries on the next broker after `NOT_CONTROLLER`: with ZooKeeper, brokers do not forward requests.
     async fn until_accepted<F: Future<Output = Result<(), ClientError>>>(
@@ -160,7 +160,7 @@ impl Client {
     /// Every topic there is, or the named ones, with their partitions.
     ///
     /// # Errors
-    /// No server answered.
+    /// No server responded.
     pub async fn describe_topics(&self, topics: Option<&[&str]>) -> Result<Metadata, ClientError> {
         let response = self.retried("describing topics", async || self.metadata_of(topics).await).await?;
         Ok(Metadata::default().merge(&response))
@@ -169,7 +169,7 @@ impl Client {
     /// The eligible leaders of each partition of topics; `None` if the server does not report it.
     ///
     /// # Errors
-    /// No server answered.
+    /// No server responded.
     pub async fn describe_eligible_leaders(
         &self,
         topics: &[&str],

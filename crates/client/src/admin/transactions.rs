@@ -75,7 +75,7 @@ impl Client {
     /// The transactional ids of all brokers.
     ///
     /// # Errors
-    /// A broker does not answer, or refuses.
+    /// A broker does not respond, or rejects the request.
     pub async fn list_transactions(&self, filter: &TransactionFilter) -> Result<Vec<TransactionListing>, ClientError> {
         let request = ListTransactionsRequest {
             producer_id_filters: filter.producer_ids.clone(),
@@ -105,7 +105,7 @@ impl Client {
     /// What the coordinator of a transactional id knows of it.
     ///
     /// # Errors
-    /// `TRANSACTIONAL_ID_NOT_FOUND`, another refusal, or no server answered.
+    /// `TRANSACTIONAL_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn describe_transaction(&self, transactional_id: &str) -> Result<TransactionDescription, ClientError> {
         let request = DescribeTransactionsRequest { transactional_ids: vec![Str::copy_from(transactional_id)] };
         let ask = async || {
@@ -122,7 +122,7 @@ impl Client {
     /// Aborts a transaction in one partition whose coordinator has forgotten it.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn abort_transaction(&self, aborted: &AbortedTransaction) -> Result<(), ClientError> {
         let results = self
             .ask_leaders([aborted.at.clone()], async |connection: Arc<Connection>, _: Vec<TopicPartition>| {
@@ -158,7 +158,7 @@ impl Client {
     /// epoch.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn fence_producer(&self, transactional_id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(Str::copy_from(transactional_id)),

@@ -30,7 +30,7 @@ impl Client {
     /// Sets a user's password for one mechanism. It is hashed here, `iterations` times.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn set_scram(
         &self,
         user: &str,
@@ -42,16 +42,16 @@ impl Client {
     }
 
     /// # Errors
-    /// The user has no such credential, another refusal, or no server answered.
+    /// The user has no such credential, another error, or no server responded.
     pub async fn delete_scram(&self, user: &str, mechanism: ScramMechanism) -> Result<(), ClientError> {
         self.alter_scram(user, Vec::new(), &[mechanism]).await
     }
 
     /// Sets a user's password for these mechanisms and deletes it for the other, in one change. The
-    /// iterations do not go down. Kafka refuses this, because it takes one mechanism at a time.
+    /// iterations do not go down. Kafka rejects this, because it takes one mechanism at a time.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn replace_scram(
         &self,
         user: &str,
@@ -69,11 +69,11 @@ impl Client {
         }
     }
 
-    /// Deletes all credentials of a user in one change, which Kafka refuses if there are two.
+    /// Deletes all credentials of a user in one change, which Kafka rejects if there are two.
     /// Returns whether there were any.
     ///
     /// # Errors
-    /// The cluster's refusal, or no server answered.
+    /// The cluster rejected the request, or no server responded.
     pub async fn delete_user(&self, user: &str) -> Result<bool, ClientError> {
         let all = ScramMechanism::ALL;
         for mechanisms in [&all[..]].into_iter().chain(all.chunks(1)) {
@@ -88,7 +88,7 @@ impl Client {
     /// The credentials of one user; none if the user does not exist.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered.
+    /// The broker rejected the request, or no server responded.
     pub async fn scram_of(&self, user: &str) -> Result<Vec<ScramDescription>, ClientError> {
         match self.describe_scram(&[user.to_owned()]).await?.pop() {
             Some((_, Err(error))) if is_missing(&error) => Ok(Vec::new()),
@@ -115,7 +115,7 @@ impl Client {
     /// The SCRAM credentials of users, of all if none is named.
     ///
     /// # Errors
-    /// The broker's refusal, or no server answered. Each user has their own result.
+    /// The broker rejected the request, or no server responded. Each user has their own result.
     pub async fn describe_scram(&self, users: &[String]) -> Result<Vec<UserScram>, ClientError> {
         let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
         let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };

@@ -28,7 +28,7 @@ pub(super) enum Command {
     IsAtEnd(oneshot::Sender<bool>),
 }
 
-/// The answer of one leader, and the assignment that it belongs to.
+/// The response of one leader, and the assignment that it belongs to.
 struct Fetched {
     leader: i32,
     generation: u64,
@@ -53,7 +53,7 @@ pub struct Fetcher {
     generation: u64,
     asking: JoinSet<Fetched>,
     busy: HashSet<i32>,
-    /// The bytes of records that may still be unpacked from the current answer.
+    /// The bytes of records that may still be unpacked from the current response.
     space: usize,
 }
 
@@ -87,7 +87,7 @@ impl Fetcher {
         self.assigned.values().filter_map(known).collect()
     }
 
-    /// Waits for one leader's answer, and returns about `max_bytes` of its records, which may be
+    /// Waits for one leader's response, and returns about `max_bytes` of its records, which may be
     /// none. If the call fails or is cancelled, positions may have moved over records that were not
     /// returned: [`seek`](Fetcher::seek) back then.
     ///
@@ -95,7 +95,7 @@ impl Fetcher {
     /// An error that another attempt does not solve.
     pub async fn poll(&mut self, until: Instant, max_bytes: usize) -> Result<Vec<ConsumerRecord>, ClientError> {
         (self.space, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
-        // Otherwise the backlog of the first partition would fill every answer.
+        // Otherwise the backlog of the first partition would fill every response.
         let wake_at = self.ask_idle_leaders(rand::random::<u32>() as usize).await;
         tokio::select! {
             Some(done) = self.asking.join_next() => self.take_in(done.map_err(|_| ClientError::Closed)?).await,
@@ -162,7 +162,7 @@ impl Fetcher {
         }
     }
 
-    /// Adds partitions, or starts them over. Answers that are under way are dropped, and asked for
+    /// Adds partitions, or starts them over. Responses that are under way are dropped, and asked for
     /// again.
     pub fn add(&mut self, added: Vec<(TopicPartition, StartAt)>) {
         self.generation += 1;
@@ -207,7 +207,7 @@ impl Fetcher {
     async fn take_in(&mut self, fetched: Fetched) -> Result<Vec<ConsumerRecord>, ClientError> {
         let Fetched { leader, generation, seen, mut asked, response: reply } = fetched;
         self.busy.remove(&leader);
-        // An answer says nothing about a partition whose position has moved since.
+        // A response says nothing about a partition whose position has moved since.
         asked.retain(|at, position| self.assigned.get(at).is_some_and(|partition| partition.position == *position));
         if generation != self.generation || asked.is_empty() {
             return Ok(Vec::new());

@@ -46,9 +46,9 @@ pub struct ConsumerOptions {
     pub max_wait: Duration,
     /// How much data a leader waits for, in bytes (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// The most one answer holds, in bytes (`fetch.max.bytes`).
+    /// The most one response holds, in bytes (`fetch.max.bytes`).
     pub max_bytes: i32,
-    /// The most one partition adds to an answer, in bytes (`max.partition.fetch.bytes`).
+    /// The most one partition adds to a response, in bytes (`max.partition.fetch.bytes`).
     pub partition_max_bytes: i32,
     /// What to do with an offset out of range (`auto.offset.reset`).
     pub offset_reset: OffsetReset,

@@ -15,7 +15,7 @@ pub(super) struct AssignedPartition {
     pub position: Position,
     pub high_watermark: i64,
     pub last_stable_offset: i64,
-    /// Not asked again before this time, because the last answer was an error.
+    /// Not asked again before this time, because the last response was an error.
     pub paused_until: Option<Instant>,
 }
 

@@ -87,7 +87,7 @@ impl Aborted {
     }
 }
 
-/// Returns the offset of the first record for which there was no room.
+/// Returns the offset of the first record for which there was no space.
 fn read_batch(
     at: &TopicPartition,
     batch: &RecordBatch,

@@ -75,7 +75,7 @@ impl Membership {
     /// Joins the group. As the group's leader, also assigns the partitions. Returns this member's
     /// partitions.
     pub async fn join(&mut self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, ClientError> {
-        // The answer comes when all other members have joined, which may take their whole rebalance
+        // The response comes when all other members have joined, which may take their whole rebalance
         // timeout.
         let max_wait = self.client.options().api_timeout + self.options.rebalance_timeout;
         let mut retry = Retry::new(self.client.options(), max_wait);
@@ -103,7 +103,7 @@ impl Membership {
         let joined = self.send_join(&connection, topics, assignor).await?;
         let code = ErrorCode::from_code(joined.error_code);
         if code == ErrorCode::MemberIdRequired {
-            // KIP-394: the coordinator first gives an id. So a lost answer leaves no unknown member
+            // KIP-394: the coordinator first gives an id. So a lost response leaves no unknown member
             // in the group.
             self.member_id = joined.member_id.to_string();
             return Err(ClientError::server(joined.error_code, None, || "joining".to_owned()));

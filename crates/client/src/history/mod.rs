@@ -18,7 +18,7 @@ pub use verdict::{Indeterminate, Verdict};
 pub enum Outcome {
     /// Unknown: the record may be in the log or not.
     Unknown,
-    /// Refused for good. The record must not be in the log.
+    /// Permanently rejected. The record must not be in the log.
     Rejected,
     /// Acknowledged, with the offset if the broker returned one.
     Acked(Option<i64>),

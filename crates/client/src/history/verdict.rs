@@ -26,7 +26,7 @@ pub struct Verdict {
     pub uncommitted: Vec<String>,
     /// Records that are missing, although others of their transaction are there.
     pub torn: Vec<String>,
-    /// Records that were refused or never sent, but are in the log.
+    /// Records that were rejected or never sent, but are in the log.
     pub phantoms: Vec<String>,
 }
 

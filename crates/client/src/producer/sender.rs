@@ -72,7 +72,7 @@ enum Attempt {
     Forgotten(ClientError),
 }
 
-/// Where to cut a refused batch, so that records do not fail because of their neighbors. Records with
+/// Where to cut a rejected batch, so that records do not fail because of their neighbors. Records with
 /// the same deadline belong together, and are only parted because of their size.
 fn split_point(batch: &[Queued], error: &ClientError) -> Option<usize> {
     match error.code()? {
@@ -117,7 +117,7 @@ impl PartitionSender {
     pub async fn run(mut self) {
         while let Some(mut batch) = self.next_batch().await {
             let mut outcome = self.deliver(&batch).await;
-            // A refused batch has not used its sequences.
+            // A rejected batch has not used its sequences.
             while let Some(at) = outcome.as_ref().err().and_then(|error| split_point(&batch, error)) {
                 self.parts.push(batch.split_off(at));
                 outcome = self.deliver(&batch).await;
@@ -261,7 +261,7 @@ impl PartitionSender {
                 connection.send_without_response(&request, version).await?;
                 return Ok(None);
             }
-            // The broker answers within the request's own timeout; beyond it the connection is dead.
+            // The broker responds within the request's own timeout; beyond it the connection is dead.
             let left = retry.deadline().saturating_duration_since(Instant::now());
             let max_wait =
                 (self.options.request_timeout + Duration::from_secs(1)).min(left.max(Duration::from_secs(1)));
@@ -309,7 +309,7 @@ impl PartitionSender {
         let error = || self.error(&partition);
         match code {
             ErrorCode::None => Attempt::Acked((partition.base_offset >= 0).then_some(partition.base_offset)),
-            // An earlier attempt appended the batch, and its answer was lost.
+            // An earlier attempt appended the batch, and its response was lost.
             ErrorCode::DuplicateSequenceNumber => Attempt::Acked(None),
             ErrorCode::UnknownProducerId if attempts == 0 && self.transactions.is_none() => Attempt::Forgotten(error()),
             ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => {

@@ -64,10 +64,10 @@ impl Membership {
         self.may_be_known.then(|| self.heartbeat(group, &[]))
     }
 
-    /// Handles the answer to a heartbeat.
+    /// Handles the response to a heartbeat.
     ///
     /// # Errors
-    /// The coordinator refuses the member for good.
+    /// The coordinator rejects the member for good.
     pub fn on_response(
         &mut self,
         now: Instant,

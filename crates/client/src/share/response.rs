@@ -18,7 +18,7 @@ use crate::consumer::records_of;
 type Rejections = BTreeMap<TopicIdPartition, ClientError>;
 
 impl ShareConsumer {
-    /// Handles an answer. Returns the records in it.
+    /// Handles a response. Returns the records in it.
     ///
     /// # Errors
     /// An error that another attempt does not solve.

@@ -95,7 +95,7 @@ impl Session {
                 None => topics.push(FetchTopic { topic_id: at.topic_id.0, partitions: vec![partition] }),
             }
         }
-        // A request that only acknowledges is answered at once.
+        // A request that only acknowledges gets an immediate response.
         let max_wait = if wanted.is_empty() { 0 } else { options.max_wait.as_millis() };
         ShareFetchRequest {
             group_id: Some(Str::copy_from(&options.group_id)),
@@ -154,7 +154,7 @@ impl Session {
     }
 
     /// Drops the session; other members will get its records. Returns the acknowledgements without
-    /// an answer: those sent and those still waiting.
+    /// a response: those sent and those still waiting.
     pub fn lose(&mut self, rests_until: Instant) -> [Acknowledgements; 2] {
         let (sent, waiting) = (std::mem::take(&mut self.sent), std::mem::take(&mut self.waiting));
         *self = Session { id: self.id + 1, rests_until, ..Session::new(rests_until) };

@@ -18,7 +18,7 @@ const ADD_OFFSETS_VERSION: i16 = 4;
 const COMMIT_VERSION: i16 = 5;
 const COMMIT_PLAIN_VERSION: i16 = 4;
 
-/// A group, and the member that read its records. Offsets of a member that was replaced meanwhile are refused.
+/// A group, and the member that read its records. Offsets of a member that was replaced meanwhile are rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMetadata {
     pub group_id: String,

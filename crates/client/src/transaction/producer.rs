@@ -30,7 +30,7 @@ impl TransactionalProducer {
     /// open is aborted.
     ///
     /// # Errors
-    /// The brokers refuse the transactional id or the timeout, or no server answered in time.
+    /// The brokers reject the transactional id or the timeout, or no server responded in time.
     pub async fn start(client: Client, options: TransactionOptions) -> Result<TransactionalProducer, ClientError> {
         let timeout_ms = i32::try_from(options.timeout.as_millis()).unwrap_or(i32::MAX);
         let session = Session::begin(client.clone(), &options.transactional_id, timeout_ms).await?;
@@ -95,7 +95,7 @@ impl Transaction<'_> {
     /// Hands a record over. Its [`Delivery`] need not be waited for: [`commit`](Transaction::commit) does.
     ///
     /// # Errors
-    /// The topic does not exist or has no such partition, or the coordinator refuses the partition.
+    /// The topic does not exist or has no such partition, or the coordinator rejects the partition.
     pub async fn send(&mut self, record: ProducerRecord) -> Result<Delivery, ClientError> {
         let partition = self.of.producer.partition_of(&record).await?;
         let at = TopicPartition { topic: Arc::clone(&record.topic), partition };
@@ -110,7 +110,7 @@ impl Transaction<'_> {
     /// Commits offsets of a group together with the records: the offset after the last record read of each partition.
     ///
     /// # Errors
-    /// The group's coordinator refuses them, for example because the member was replaced. Abort then.
+    /// The group's coordinator rejects them, for example because the member was replaced. Abort then.
     pub async fn send_offsets(
         &mut self,
         group: &GroupMetadata,

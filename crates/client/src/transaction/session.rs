@@ -15,7 +15,7 @@ use crate::{Client, ClientError, Lane};
 const INIT_PRODUCER_ID_VERSION: i16 = 5;
 /// The last version that clients send.
 const ADD_PARTITIONS_VERSION: i16 = 3;
-/// The version whose answer has the next epoch (KIP-890), and the last one before.
+/// The version whose response has the next epoch (KIP-890), and the last one before.
 const END_TXN_VERSION: i16 = 5;
 const END_TXN_PLAIN_VERSION: i16 = 4;
 /// The version with finalized features.
@@ -117,8 +117,8 @@ impl Session {
         Ok(())
     }
 
-    /// Asks the coordinator until it answers without a retriable error. `code` finds the error in
-    /// the answer.
+    /// Asks the coordinator until it responds without a retriable error. `code` finds the error in
+    /// the response.
     pub async fn ask<R: Request>(
         &mut self,
         request: &R,

@@ -26,13 +26,13 @@ use tokio::net::{TcpListener, TcpStream};
 pub enum Reaction {
     /// It is appended and acknowledged: also what happens after the end of the script.
     Append,
-    /// It is appended, and the connection breaks before the answer.
+    /// It is appended, and the connection breaks before the response.
     AppendAndHangUp,
     /// The connection breaks at once.
     HangUp,
-    /// It is appended, and the answer is an error.
+    /// It is appended, and the response is an error.
     AppendAndReject(ErrorCode),
-    /// It is not appended, and the answer is an error.
+    /// It is not appended, and the response is an error.
     Reject(ErrorCode),
 }
 
@@ -45,7 +45,7 @@ struct State {
     producer_ids: i64,
     duplicates_dropped: u32,
     produce_requests: u32,
-    /// How many more answers about topics say that they are unknown.
+    /// How many more responses about topics say that they are unknown.
     unknown_responses: u32,
     has_not_joined: bool,
 }
@@ -76,7 +76,7 @@ impl FakeBroker {
         self.state.lock().unwrap().unknown_responses = responses;
     }
 
-    /// Lets it answer as a broker that has started, but not joined its cluster: it knows of no brokers.
+    /// Lets it respond as a broker that has started, but not joined its cluster: it knows of no brokers.
     pub fn has_not_joined(&self) {
         self.state.lock().unwrap().has_not_joined = true;
     }
@@ -189,7 +189,7 @@ fn list_offsets(state: &mut State) -> ListOffsetsResponse {
     ListOffsetsResponse { topics, ..Default::default() }
 }
 
-/// The answer, or `None` to break the connection.
+/// The response, or `None` to break the connection.
 fn produce(request: &ProduceRequest, state: &mut State) -> Option<ProduceResponse> {
     state.produce_requests += 1;
     let records = request.topic_data[0].partition_data[0].records.clone().unwrap();

@@ -317,7 +317,7 @@ fn inter_broker_listener(settings: &Settings, brokers: &[Endpoint], is_broker: b
         return Ok(name);
     }
     match brokers {
-        // Kafka refuses to start here, but a single listener leaves no choice.
+        // Kafka fails to start here, but a single listener leaves no choice.
         [only] if !settings.is_given(key) => Ok(only.name.clone()),
         _ => {
             let names: Vec<&str> = brokers.iter().map(|l| l.name.as_str()).collect();

@@ -14,7 +14,8 @@ use crate::decide::{Outcome, Request};
 pub struct Audit {
     pub caller: Caller,
     pub changes: Vec<String>,
-    /// `false` if the controller lost its leadership before it knew whether the changes were committed.
+    /// Whether the changes are known to be committed. This is false if the controller lost its leadership before it
+    /// learned the outcome.
     pub is_certain: bool,
 }
 
@@ -77,7 +78,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
                 (ConfigResourceType::Broker, "") => "all brokers".to_owned(),
                 (kind, name) => format!("{kind:?} {name}"),
             };
-            // An unknown setting of brokers may be a plugin's password.
+            // Treat unknown broker settings as secrets, because one may be a plugin's password.
             let is_secret = resource.resource_type == ConfigResourceType::Broker
                 && ConfigKey::of_node_or_listener(key).is_none_or(ConfigKey::is_sensitive);
             match value {

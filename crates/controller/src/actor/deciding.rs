@@ -1,4 +1,4 @@
-//! Turns waiting requests into entries, and plans what follows from a decision.
+//! Turns queued requests into metadata log entries, and schedules the follow-up work of each decision.
 
 use raftsman_metadata::{MetadataEntry, QuotaKind};
 use raftsman_net::panics::contain;

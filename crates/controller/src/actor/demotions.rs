@@ -1,4 +1,5 @@
-//! Passes the brokers' delays to `Degradation`, and requests the decisions that follow.
+//! Passes the delays that brokers report to `Degradation`, which detects slow brokers, and queues the resulting
+//! requests to demote or restore brokers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +18,7 @@ const REJOIN_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(super) struct Demotions {
     pub degradation: Degradation,
-    /// Since when each controlled shutdown has waited for a demoted broker.
+    /// The time at which each controlled shutdown started waiting for a demoted broker to rejoin the ISRs.
     shutdowns: BTreeMap<BrokerReference, MonotonicTime>,
 }
 

@@ -34,13 +34,14 @@ pub enum Event {
     },
     /// The moves that `Effect::PlanMoves` asked for.
     MovesPlanned(Vec<ProposedMove>),
-    /// The features that the quorum's controllers have just reported. The actor keeps them until it loses leadership.
+    /// The features that the quorum's controllers have just reported. The actor keeps this report until it loses
+    /// leadership.
     ControllersSurveyed(Controllers),
     /// Raft made this node its leader.
     LeadershipGained,
     /// This node no longer leads. May be sent more than once.
     LeadershipLost,
-    /// Time has passed. Due at [`super::Actor::next_deadline`] at the latest.
+    /// A timer tick. The driver must send it no later than [`super::Actor::next_deadline`].
     Tick,
 }
 
@@ -51,7 +52,7 @@ pub enum ProposalOutcome {
         /// The image version after the entry.
         version: u64,
     },
-    /// The entry was committed, but decided on another version, so it changed nothing on any node.
+    /// The entry was committed but had no effect on any node, because it was based on a different metadata version.
     Stale,
     /// The entry is not in the log and never will be: Raft rejected it or redirected to another leader.
     NotProposed,
@@ -63,7 +64,7 @@ pub enum ProposalOutcome {
 #[derive(Debug, Clone, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "effects are carried out at once, not stored")]
 pub enum Effect {
-    /// Propose an entry to Raft and report `Event::Proposed`. At most one entry is open at a time.
+    /// Propose an entry to Raft and report `Event::Proposed`. At most one entry is in flight at a time.
     Propose { proposal: ProposalId, entry: MetadataEntry },
     /// Respond to a request.
     Reply {
@@ -81,8 +82,8 @@ pub enum Effect {
     /// Plan the balancer's next moves with [`crate::decide::propose_moves`] and report
     /// `Event::MovesPlanned`. Planning may take a second, so run it on another thread.
     PlanMoves(Box<MetadataImage>),
-    /// Whether the controller is active now. When it is, its `Activate` record is applied and it
-    /// decides requests.
+    /// Reports that the controller became active or inactive. A controller is active, and handles requests, once its
+    /// `Activate` record is applied.
     Active(bool),
     /// Write a line to the log.
     Report(Incident),

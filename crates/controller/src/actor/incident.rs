@@ -30,7 +30,8 @@ pub enum Severity {
     Error,
 }
 
-/// Describes decisions. Changes that are made in steps get one line, after their last step.
+/// Builds the log messages for the controller's decisions. A change that takes several steps is logged once, after its
+/// last step.
 #[derive(Debug, Default)]
 pub(super) struct Incidents {
     /// The changes accumulated by earlier steps, keyed by the stopping broker, or by `None` for a leader rebalance.
@@ -39,8 +40,8 @@ pub(super) struct Incidents {
 }
 
 impl Incidents {
-    /// The line for a rejected change, unless it was logged a moment ago. Brokers repeat some requests
-    /// with every heartbeat.
+    /// Returns the log message for a rejected change, or `None` if the same message was logged recently. Brokers repeat
+    /// some requests with every heartbeat, which would flood the log.
     pub(super) fn rejection(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {
         if self.last_rejection.as_ref().is_some_and(|(at, last)| last == text && now < *at + REPEAT_AFTER) {
             return None;
@@ -49,7 +50,7 @@ impl Incidents {
         Some(Incident { severity: Severity::Error, text: text.to_owned() })
     }
 
-    /// The line for an outcome that was decided on `image`, if it should be logged.
+    /// Returns the log message for an outcome that was decided on `image`, or `None` if there is nothing to log.
     pub(super) fn describe(
         &mut self,
         origin: &Origin,

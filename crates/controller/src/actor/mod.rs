@@ -95,7 +95,7 @@ use pipeline::{Internal, Origin, Parked, Pipeline};
 use reports::Reports;
 use returns::Returns;
 
-/// How long a failed activation waits for the next attempt while this node still leads.
+/// The delay before a failed activation is retried, if this node is still the Raft leader.
 const ACTIVATION_RETRY: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone)]
@@ -154,7 +154,7 @@ pub struct Actor<R> {
     controllers: Controllers,
     returns: Returns,
     reports: Reports,
-    /// What clients have used of `controller_mutation_rate`.
+    /// Each client's usage of its `controller_mutation_rate` quota.
     meters: Meters,
     token_clock: users::TokenClock,
     deleted_topics_check: MonotonicTime,
@@ -166,7 +166,7 @@ pub struct Actor<R> {
 }
 
 impl<R: Rng> Actor<R> {
-    /// Starts without an image and without leadership. `rng` makes topic ids and placements.
+    /// Creates an inactive actor with an empty image. `rng` is used for topic IDs and replica placement.
     pub fn new(config: ActorConfig, rng: R) -> Actor<R> {
         let sessions = Sessions::new(config.session_timeout, config.settings.unclean_leader_election);
         Actor {
@@ -211,7 +211,7 @@ impl<R: Rng> Actor<R> {
         self.sessions.positions(now)
     }
 
-    /// Handles one event and appends what has to be done.
+    /// Handles one event, and appends the actions that the driver must carry out to `effects`.
     pub fn step(&mut self, now: MonotonicTime, event: Event, effects: &mut Vec<Effect>) {
         match event {
             Event::Request { id, request } => self.enqueue_request(id, request, effects),

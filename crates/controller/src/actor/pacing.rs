@@ -1,4 +1,4 @@
-//! Decides when the next step may move leaderships away from brokers that still serve.
+//! Paces large leadership transfers away from live brokers, by deciding when the next batch may move.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::heartbeat::Sessions;
 /// How long a broker that lags may delay the next step.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The last step of a large handover, until all brokers have applied it.
+/// Tracks the latest step of a large leadership transfer until all brokers have applied that step.
 #[derive(Debug, Default)]
 pub(super) struct Pacing(Option<Step>);
 

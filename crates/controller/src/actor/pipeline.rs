@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// New records are batched into the last waiting entry until it reaches this size. One more outcome
-/// then keeps the entry within 256 KiB, unless the outcome is a large change of one topic.
+/// New records are appended to the last waiting entry until it reaches this size. The limit leaves space for one more
+/// decision's records within 256 KiB, unless that decision is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
@@ -19,7 +19,7 @@ pub(super) enum Origin {
     Internal(Internal),
 }
 
-/// A request that the controller makes itself. Equal ones are not queued twice.
+/// A request that originates in the controller itself. Duplicate requests are not queued.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Internal {
     Fence(BrokerReference, Expiry),
@@ -41,7 +41,7 @@ pub(super) enum Internal {
 }
 
 impl Internal {
-    /// The request for `decide`. Forming the cluster is decided elsewhere.
+    /// Converts this to a request for `decide`. Returns `None` for cluster formation, which is handled separately.
     pub(super) fn request(&self) -> Option<Request> {
         Some(match self {
             Internal::Fence(broker, _) => Request::FenceBroker(*broker),
@@ -85,11 +85,11 @@ pub(super) struct Decided {
     bytes: usize,
 }
 
-/// The image as decided so far, and the entries that lead to it from the committed image.
+/// The entries that are decided but not yet proposed, and the metadata image that results from all decisions so far.
 #[derive(Debug, Default)]
 pub(super) struct Pipeline {
-    /// Includes the records of all entries. Its version is still the one before the last waiting
-    /// entry, because that entry is open for more records.
+    /// The image with all decided records applied. Its version does not count the last waiting entry yet, because more
+    /// records may be added to that entry.
     image: MetadataImage,
     waiting: VecDeque<Decided>,
 }
@@ -115,15 +115,16 @@ impl Pipeline {
         self.waiting.len() >= MAX_WAITING_ENTRIES
     }
 
-    /// Call this before each decision: closes an entry that is too full for more records, so that
-    /// the version in the image is right.
+    /// Starts a new entry if the last waiting entry is full. Call this before each decision, so that the decision sees
+    /// the metadata version on which its records will be based.
     pub(super) fn prepare(&mut self) {
         if self.waiting.back().is_some_and(|open| open.bytes >= JOIN_BYTES) {
             self.open_entry();
         }
     }
 
-    /// Adds a checked outcome. Returns its reply if the reply does not have to wait for an entry.
+    /// Queues the records of a validated outcome. Returns the outcome's reply if it does not have to wait for a queued
+    /// entry.
     pub(super) fn accept(
         &mut self,
         origin: Origin,

@@ -1,4 +1,5 @@
-//! Keeps the logs and generations that heartbeats report, and schedules the decisions that use them.
+//! Stores the log summaries and log directory generations that brokers report in heartbeats, and schedules the
+//! decisions that use them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use super::returns::Returns;
 use crate::decide::{BrokerReference, BrokerReports, ELECTION_TIMEOUTS, ReportedLog};
 use crate::heartbeat::Heartbeat;
 
-/// How often the generations of running brokers are recorded.
+/// How often the log directory generations of running brokers are written to the metadata log.
 const GENERATIONS_INTERVAL: Duration = Duration::from_secs(10);
 /// How often a leaderless partition's election is retried after all `ELECTION_TIMEOUTS` have passed.
 const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
@@ -69,7 +70,8 @@ impl Reports {
         }
     }
 
-    /// The partitions whose elections are due. Forgets those that have had a leader since their reports.
+    /// Returns the partitions whose elections are due, and schedules their next attempts. Drops the reports of
+    /// partitions that were deleted or whose leader epoch has increased since the reports arrived.
     fn take_due(&mut self, now: MonotonicTime, image: &MetadataImage) -> Vec<TopicIdPartition> {
         let mut due = Vec::new();
         while let Some((time, at)) = self.elections.first().copied().filter(|(time, _)| *time <= now) {
@@ -114,14 +116,15 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        // `request_internally` would drop a request while an equal one, decided on fewer reports, awaits its commit.
+        // Queue these requests directly. `request_internally` would drop one as a duplicate if an equal request is
+        // waiting to be committed, even though that request did not see the newest reports.
         for partitions in self.reports.take_due(now, &self.applied).chunks(MAX_ELECTIONS) {
             self.urgent.push_back(Internal::ElectLeaderless(partitions.to_vec()));
         }
     }
 }
 
-/// The reports that are valid for one decision.
+/// A view of the brokers' reports at the time of one decision.
 pub(super) struct CurrentReports<'a> {
     pub now: MonotonicTime,
     pub image: &'a MetadataImage,

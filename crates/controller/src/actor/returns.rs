@@ -9,10 +9,11 @@ use raftsman_types::{BrokerId, MonotonicTime};
 /// How long a client may avoid a broker that was down: `reconnect.backoff.max.ms` of librdkafka.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
-/// Brokers' departures and returns. Every controller derives them from the images, so they survive a failover.
+/// Tracks when brokers were fenced and unfenced. Every controller derives this from the metadata images, so the
+/// information survives a controller failover.
 #[derive(Debug, Default)]
 pub(super) struct Returns {
-    /// When each broker that has ever been away was last seen to leave or to return.
+    /// The time at which each broker was last fenced or unfenced. Brokers that have never been down have no entry.
     changed_at: BTreeMap<BrokerId, MonotonicTime>,
     /// The brokers that were fenced without a controlled shutdown, and were not unfenced since.
     failed: BTreeSet<BrokerId>,
@@ -49,7 +50,7 @@ impl Returns {
         self.failed.contains(&id)
     }
 
-    /// Whether clients that found the broker dead may not have connected to it since.
+    /// Whether the broker returned so recently that clients may still be backing off from reconnecting to it.
     pub(super) fn is_just_back(&self, now: MonotonicTime, id: BrokerId) -> bool {
         self.changed_at.get(&id).is_some_and(|at| now.since(*at) < AVOIDED_FOR)
     }

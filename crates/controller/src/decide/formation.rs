@@ -13,10 +13,11 @@ pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRec
     vec![MetadataRecord::Activate { controller, epoch: None, time }]
 }
 
-/// The records that form a cluster: its id, its feature levels, its controllers, its first users, and
-/// `min.insync.replicas` of the node that forms it. They are one entry, so all or none of them take
-/// effect. New kinds of records are enabled only if all controllers can read them, or if the cluster
-/// starts secured, because it then needs users and ACLs immediately, even if a controller is late.
+/// Returns the records that form a cluster: its ID, feature levels, controllers and initial users, and this node's
+/// `min.insync.replicas`. They go into one entry, so they take effect atomically.
+///
+/// `raftsman.metadata.version` is normally finalized only if all controllers support it. A cluster that starts secured
+/// finalizes it even if a controller has not responded yet, because users and ACLs are needed immediately.
 pub fn form_cluster(
     settings: &ClusterSettings,
     cluster_id: &Arc<str>,

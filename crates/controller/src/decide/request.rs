@@ -16,15 +16,13 @@ use super::reply::Reply;
 pub enum Request {
     /// A broker registers after its start.
     RegisterBroker(RegisterBroker),
-    /// A broker may lead and follow. Requested by the controller's sessions.
+    /// Unfences a broker, so that it may lead and join ISRs. Requested by the controller's heartbeat tracking.
     UnfenceBroker(BrokerReference),
-    /// A broker is dead. Requested by the controller's sessions.
+    /// Fences a broker that is considered dead. Requested by the controller's heartbeat tracking.
     FenceBroker(BrokerReference),
-    /// A broker asks to be fenced because its disk does not respond. Requested by the controller's
-    /// sessions.
+    /// A broker asks to be fenced because its disk does not respond. Requested by the controller's heartbeat tracking.
     FenceStalled(BrokerReference),
-    /// A broker wants to stop, so its leaderships have to move. Requested by the controller's
-    /// sessions.
+    /// A broker wants to stop, so its leaderships have to move. Requested by the controller's heartbeat tracking.
     ControlledShutdown(BrokerReference),
     /// A broker is much slower than the others. Requested by the controller itself.
     DemoteBroker(BrokerReference, Demotion),
@@ -39,7 +37,7 @@ pub enum Request {
     },
     /// Repeats the elections of partitions without a leader. Requested by the controller itself.
     ElectLeaderless(Vec<TopicIdPartition>),
-    /// Records the generations that brokers have reported. Requested by the controller itself.
+    /// Records the log directory generations that brokers have reported. Requested by the controller itself.
     RecordGenerations,
     /// A broker reports in which log directories its replicas are (KIP-858).
     AssignDirectories(AssignDirectories),

@@ -24,9 +24,10 @@ const SLOW_FACTOR: u32 = 5;
 /// peers' delay, for `UNRECOVERED_ROUNDS` consecutive rounds.
 const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
-/// With a single peer, there is no majority that says what is normal.
+/// The minimum number of peers that a broker is compared with. A single peer is not enough to establish a normal delay.
 const MIN_PEERS: usize = 2;
-/// How long a peer's median is used for comparisons. A slow flush is reported later than its peers' fast ones.
+/// How long a peer's median stays valid for comparisons. It has to outlast its round, because a slow flush is reported
+/// later than the peers' fast flushes.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// Rounds without samples do not end a streak of slow rounds, unless the gap is longer than this.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
@@ -43,18 +44,19 @@ const RESOURCES: [SlowResource; 2] = [SlowResource::Cpu, SlowResource::Disk];
 /// What a broker has measured since its last heartbeat.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Delays {
-    /// The longest flush that acks could wait for.
+    /// The duration of the longest flush that could have delayed an acknowledgement.
     pub flush_ms: Option<u32>,
     /// How late the timer for this heartbeat fired.
     pub scheduling_ms: Option<u32>,
 }
 
-/// `Demote` and `Restore` are repeated in each round until the metadata shows them.
+/// An action that slow-broker detection requests. `Demote` and `Restore` are repeated in each round until the metadata
+/// reflects them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DegradationEffect {
     Demote(BrokerReference, Demotion),
     Restore(BrokerId),
-    /// The broker has become slow, but is not demoted, for this reason.
+    /// The broker has become slow but cannot be demoted. The string gives the reason.
     Tolerate(BrokerId, Slowness, &'static str),
 }
 
@@ -62,7 +64,7 @@ pub enum DegradationEffect {
 pub struct Degradation {
     round_ends: Option<MonotonicTime>,
     brokers: BTreeMap<BrokerReference, Measurements>,
-    /// When the last demotion of each broker ended, and its quiet period.
+    /// For each broker, when its last demotion ended and that demotion's `quiet_period_ms`.
     ended: BTreeMap<BrokerId, (MonotonicTime, u32)>,
 }
 
@@ -96,8 +98,8 @@ impl Series {
         self.medians[0].filter(|(at, _)| *at == now).map(|(_, median)| median)
     }
 
-    /// The value that others are compared with. The worse of two rounds covers a shared hiccup that the
-    /// brokers report in different rounds.
+    /// Returns the delay against which other brokers are compared: the higher of this broker's last two recent medians.
+    /// Using two rounds covers a shared latency spike that brokers report in different rounds.
     fn as_peer(&self, now: MonotonicTime) -> Option<u32> {
         let recent = self.medians.iter().flatten().filter(|(at, _)| now.since(*at) <= PEER_VALUE_LIFETIME);
         recent.map(|(_, median)| *median).max()
@@ -114,7 +116,7 @@ impl Degradation {
         self.ended.retain(|_, (at, _)| now.since(*at) < RELAPSE_WINDOW);
     }
 
-    /// Called when the controller becomes inactive and no longer receives heartbeats.
+    /// Discards all measurements. Call this when the controller becomes inactive and stops receiving heartbeats.
     pub fn forget_measurements(&mut self) {
         self.round_ends = None;
         self.brokers.clear();
@@ -184,8 +186,8 @@ impl Degradation {
         effects
     }
 
-    /// Counts this round for one resource of a broker. Returns how slow the broker is, if it has been so
-    /// for enough rounds.
+    /// Compares a broker's delay for one resource with its peers' delays in this round. Returns the measurements if the
+    /// broker has been slow for enough consecutive rounds.
     fn compare(
         &mut self,
         now: MonotonicTime,
@@ -219,7 +221,8 @@ impl Degradation {
         if !is_enabled {
             return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
         }
-        // A demoted broker that works normally must not keep a slow one from being demoted.
+        // Check whether a slow broker cannot be demoted. A demoted broker that has recovered must not block that
+        // demotion.
         let is_in_the_way = slow
             .iter()
             .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());

@@ -49,7 +49,7 @@ pub struct Heartbeat {
     pub offline_directories: Vec<DirectoryId>,
     /// The generations of the broker's online log directories.
     pub generations: Generations,
-    /// The broker's logs of leaderless partitions, unless already reported on this stream.
+    /// Summaries of the broker's logs of leaderless partitions, except those already reported on this stream.
     pub logs: Vec<LogReport>,
     pub delays: Delays,
 }
@@ -66,8 +66,8 @@ pub enum ProbeResult {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatReply {
-    /// `None`; or `StaleBrokerEpoch` or `BrokerIdNotRegistered`, after which the broker has to
-    /// register again.
+    /// `ErrorCode::None` on success. After `StaleBrokerEpoch` or `BrokerIdNotRegistered`, the broker has to register
+    /// again.
     pub error: ErrorCode,
     pub fenced: bool,
     /// Whether the controlled shutdown is complete.

@@ -19,7 +19,7 @@ const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long it may take to commit and respond to the registration of a broker with very many replicas.
 const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 
-/// The sessions of all brokers, on the active controller. Each step gets the committed image.
+/// The active controller's sessions with all brokers. Callers pass the committed metadata image to its methods.
 #[derive(Debug)]
 pub struct Sessions {
     timeout: Duration,
@@ -52,9 +52,8 @@ struct Session {
     /// The committed version at the broker's last heartbeat.
     committed: u64,
     caught_up_at: Option<MonotonicTime>,
-    /// While the broker is fenced: the metadata version that it has to reach before it is unfenced.
-    /// That version already shows the broker as fenced. Before that, the broker may still believe that
-    /// it leads partitions which others lead by now.
+    /// The metadata version that a fenced broker must apply before it is unfenced. This version shows the broker as
+    /// fenced. With older metadata, the broker may believe that it still leads partitions that have new leaders.
     unfenced_from: Option<u64>,
     offline_directories: Vec<DirectoryId>,
     /// Whether the session was reported as expired. It is reported again only after another
@@ -64,7 +63,7 @@ struct Session {
     connection_refused_at: Option<MonotonicTime>,
     has_logged_connection_refused: bool,
     wants_shutdown: bool,
-    /// While the broker stops: the first version in which it leads nothing, and when that was seen.
+    /// The first metadata version in which a stopping broker leads no partition, and when that version was seen.
     leads_nothing_at: Option<(u64, MonotonicTime)>,
 }
 
@@ -114,7 +113,7 @@ impl Sessions {
         self.by_broker.get(&broker).is_some_and(|session| session.wants_shutdown)
     }
 
-    /// A live broker that may lead and has not applied this version of the metadata.
+    /// Returns a connected, unfenced broker that has not yet applied this metadata version, if there is one.
     pub fn lagging(&self, image: &MetadataImage, version: u64) -> Option<BrokerId> {
         let is_live = |id, session: &Session| session.stream.is_some() && !session.has_expired && image.is_active(id);
         let mut live = self.by_broker.iter().filter(|(id, session)| is_live(**id, session));
@@ -129,7 +128,7 @@ impl Sessions {
         }
     }
 
-    /// The connected brokers whose heartbeats arrive.
+    /// Returns the metadata versions that the connected brokers reported in their last heartbeats.
     pub fn positions(&self, now: MonotonicTime) -> Vec<BrokerPosition> {
         let heard =
             self.by_broker.iter().filter(|(_, session)| session.stream.is_some() && session.metadata_version > 0);
@@ -170,8 +169,7 @@ impl Sessions {
         });
     }
 
-    /// The controller is no longer active. Its streams are closed, so that brokers look for the
-    /// active one.
+    /// Drops all sessions and closes their streams, so that the brokers look for the new active controller.
     pub fn deactivate(&mut self, effects: &mut Vec<SessionEffect>) {
         self.is_active = false;
         self.by_broker.clear();
@@ -241,8 +239,8 @@ impl Sessions {
         });
     }
 
-    /// When to call `tick` next. At least several times per session: otherwise a pause of this
-    /// controller would look like the silence of all brokers.
+    /// Returns when to call `tick` next. Ticks are due several times per session timeout, so that a pause of this
+    /// controller is detected and not mistaken for missed heartbeats from all brokers.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let sessions = self.by_broker.values().filter(|session| !session.has_expired);
         let sessions = sessions.map(|session| session.expiry(self.timeout).0);
@@ -370,8 +368,8 @@ impl Sessions {
     }
 
     fn probe(&mut self, now: MonotonicTime, broker: &BrokerRegistration, effects: &mut Vec<SessionEffect>) {
-        // Registrations without an inter-broker listener are rejected. Without one, only the session
-        // timeout would reveal a dead broker.
+        // Every registered broker has an inter-broker listener, because registrations without one are rejected. Such a
+        // broker could not be probed, so only the session timeout would reveal its failure.
         let Some(listener) = broker.inter_broker() else { return };
         let probe = ProbeId(self.next_probe);
         self.next_probe += 1;
@@ -393,7 +391,7 @@ impl Sessions {
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
         let is_connection_refused = result == ProbeResult::ConnectionRefused && !is_other;
         session.connection_refused_at = is_connection_refused.then(|| session.connection_refused_at.unwrap_or(now));
-        // A process that exits also closes its stream, which starts another probe.
+        // A refused probe is inconclusive while the stream is open. An exit closes the stream, and we probe again.
         let may_be_running = was_heard_since || is_connection_refused && session.stream.is_some();
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
@@ -431,7 +429,8 @@ impl Session {
         }
     }
 
-    /// When and why the session expires. A lost host refuses probes without closing its stream.
+    /// Returns when and why the session expires. A refused probe shortens the timeout, because a host that has
+    /// disappeared refuses probes but never closes its stream.
     fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
         match self.connection_refused_at.is_some_and(|at| at > self.last_heard) {
             true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::ConnectionRefused),
@@ -468,8 +467,8 @@ impl Session {
     }
 }
 
-/// Requests the state change that a heartbeat implies. A fenced broker has caught up when it knows everything that was
-/// decided before this controller first heard of it as fenced: its registration, and the new leaders of its partitions.
+/// Requests the broker state change that a heartbeat implies. `has_caught_up` is true once a fenced broker has applied
+/// all metadata up to when this controller first saw it fenced, including its partitions' new leaders.
 fn request_state_change(
     broker: &BrokerRegistration,
     heartbeat: &Heartbeat,

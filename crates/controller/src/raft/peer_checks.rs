@@ -1,4 +1,4 @@
-//! What the leader asks the other voters before it trusts its own clock or metadata.
+//! Queries that the leader sends to the other voters before it trusts its own clock or metadata.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

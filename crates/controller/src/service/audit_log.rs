@@ -1,6 +1,7 @@
 use crate::actor::Audit;
 
-/// Writes a line for each change. The change is a field, so that the log quotes client-supplied text.
+/// Writes one audit log line for each change. The change is logged as a structured field, so that client-supplied text
+/// is quoted.
 pub(super) fn write(Audit { caller, changes, is_certain }: &Audit) {
     let principal = caller.principal.to_string();
     let address = caller.host();

@@ -30,7 +30,7 @@ pub(crate) struct ControllerService {
     states: watch::Receiver<QuorumState>,
     inputs: mpsc::Sender<Input>,
     next_stream: AtomicU64,
-    /// The runtime that streams metadata to watchers: the actor's, not Raft's.
+    /// The runtime that streams metadata to watchers. It is the controller actor's runtime, not Raft's.
     feeders: Handle,
 }
 
@@ -89,7 +89,8 @@ impl ControllerService {
 
     fn leader_address(&self) -> Option<String> {
         let state = self.states.borrow();
-        // If this controller is about to become active, a hint would send the broker back here immediately.
+        // Return no address if this controller is the leader but is not active yet. Its own address would make the
+        // broker retry here immediately.
         if state.leads_in_term.is_some() { None } else { state.leader_address.clone() }
     }
 
@@ -264,7 +265,7 @@ impl controller_server::Controller for ControllerService {
             return Ok(Response::new(reply::not_forwarded(error)));
         };
         if request.api_key == i32::from(ApiKey::UpdateFeatures.code()) {
-            // A controller may have been restarted with another version since the last survey.
+            // Query the supported features again, because a controller may have restarted with another version.
             let controllers = self.quorum.survey_controllers().await;
             self.inputs.send(Input::Controllers(controllers)).await.map_err(|_| reply::not_active(None))?;
         }

@@ -1,5 +1,5 @@
-//! The active controller's part in suspending deletion: it compares the clocks of all nodes, and
-//! passes each broker's suspensions on to the others.
+//! The active controller's part in suspending data deletion. The controller compares the clocks of all nodes, and
+//! forwards the suspensions that each broker reports to the other brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,14 +8,14 @@ use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-/// How long a node's clock reading is used. Older readings are kept while a running node disagrees with the last
-/// majority.
+/// How long a node's clock reading stays valid. Expired readings are kept while the clock of a running node disagrees
+/// with the time that a majority last agreed on.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
-/// How long a new leader waits for a majority of all nodes. After that, a majority of the running
-/// nodes is enough, so that dead brokers do not suspend retention forever.
+/// How long a new leader waits for the clocks of a majority of all nodes to agree. After that, a majority of the
+/// running nodes is enough, so that dead brokers do not suspend retention forever.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// What the nodes have reported since this controller began to lead.
+/// The clock readings and deletion suspensions that nodes have reported since this controller became the leader.
 #[derive(Debug)]
 pub(super) struct DeletionMonitor {
     node_id: BrokerId,
@@ -26,7 +26,7 @@ pub(super) struct DeletionMonitor {
     /// Until this time, a majority of all nodes is required, including nodes that have not reported.
     waits_until: MonotonicTime,
     clocks: Clocks,
-    /// The offset of the last majority's clocks.
+    /// The clock offset, as in `offsets`, that a majority of the nodes last agreed on.
     last_majority: Option<i64>,
     /// The merged suspensions of all brokers. `None` until a broker has reported.
     suspensions: Option<Suspensions>,
@@ -39,7 +39,7 @@ enum Clocks {
     Unknown,
     /// No majority agrees.
     Split,
-    /// The offset of the majority's clocks.
+    /// A majority of the clocks agree. The value is their wall time minus this node's monotonic time.
     Majority(i64),
 }
 
@@ -87,7 +87,8 @@ impl DeletionMonitor {
         self.update(now, own, image, clocks.iter().filter_map(|(id, time)| Some((*id, (*time)?))));
     }
 
-    /// Records a broker's clock and suspensions, and returns the cluster's.
+    /// Records the clock reading and the deletion suspensions that a broker reports. The response has the result of the
+    /// clock comparison and the merged suspensions of all brokers.
     pub fn check(
         &mut self,
         (now, own): (MonotonicTime, WallTime),
@@ -124,7 +125,8 @@ impl DeletionMonitor {
             self.offsets.insert(id, (time.0.saturating_sub(millis(now)), now));
         }
         let Some(voters) = &self.voters else { return };
-        // A wrong clock must not become the majority because the nodes that contradict it have stopped.
+        // Keep expired readings while a running node disagrees with the last majority. Otherwise a wrong clock could
+        // become the majority just because the nodes that contradict it have stopped.
         let is_fresh = |read_at: MonotonicTime| now.since(read_at) < READING_LIFETIME;
         let agrees = |offset: i64| self.last_majority.is_some_and(|last| last.abs_diff(offset) <= MAX_CLOCK_SKEW_MS);
         let is_disputed = self.offsets.values().any(|(offset, read_at)| is_fresh(*read_at) && !agrees(*offset));
@@ -146,8 +148,8 @@ impl DeletionMonitor {
         Some(WallTime(offset.saturating_add(millis(now))))
     }
 
-    /// This node's time, or the last majority's if the two are far apart. A wrong time in the metadata
-    /// would make a deleted topic expire early once the clock is corrected.
+    /// Returns this node's wall time, or the time according to the last majority of clocks if the two are far apart. A
+    /// wrong time in the metadata would make a deleted topic expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
         let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)

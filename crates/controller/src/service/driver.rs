@@ -29,7 +29,7 @@ pub(crate) type RequestResult = Result<(Reply, u64), NotDecided>;
 pub(crate) enum Input {
     Request {
         request: Request,
-        /// The receiver may be gone.
+        /// The channel for the response. Its receiver is dropped if the request times out.
         response: oneshot::Sender<RequestResult>,
     },
     /// A session stream was opened. The driver closes it by dropping both senders.
@@ -83,8 +83,7 @@ impl Driver {
         mut states: watch::Receiver<QuorumState>,
         active: watch::Sender<bool>,
     ) {
-        // There is at most one open proposal, one plan, and one probe per broker. That limits the
-        // number of results.
+        // An unbounded channel is safe: at most one proposal, one plan, and one probe per broker are in flight.
         let (done_sender, mut done) = mpsc::unbounded_channel();
         let mut bindings = quorum.identity().watch_binding();
         let mut versions = quorum.feed().watch_version();
@@ -160,7 +159,7 @@ impl Driver {
         if self.actor.is_none() || term == self.leads_in_term {
             return;
         }
-        // This controller leads again in another term. Another one may have led in between.
+        // End the previous leadership first, even if this controller leads again: another may have led in between.
         if self.leads_in_term.is_some() {
             self.step(Event::LeadershipLost);
         }
@@ -224,7 +223,7 @@ impl Driver {
                 let id = RequestId(self.next_request);
                 self.next_request += 1;
                 if self.actor.is_none() {
-                    // The request may have timed out.
+                    // Sending fails if the request has timed out, which is harmless.
                     let _ = response.send(Err(NotDecided::NotActive));
                     return;
                 }
@@ -248,13 +247,13 @@ impl Driver {
             }
             Input::CheckDeletion(request, response) => {
                 if let Some(actor) = self.actor.as_ref().filter(|actor| actor.is_active()) {
-                    // The request may have been cancelled.
+                    // Sending fails if the request was cancelled, which is harmless.
                     let _ = response.send(self.deletion.check(self.clocks(), actor.image(), &request));
                 }
             }
             Input::BrokerPositions(response) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
-                // The request may have timed out.
+                // Sending fails if the request has timed out, which is harmless.
                 let _ = response.send(positions.unwrap_or_default());
             }
         }
@@ -278,7 +277,7 @@ impl Driver {
             Effect::Propose { proposal, entry } => self.propose(proposal, entry),
             Effect::Reply { id, reply, version } => {
                 if let Some(response) = self.responses.remove(&id) {
-                    // The request may have timed out.
+                    // Sending fails if the request has timed out, which is harmless.
                     let _ = response.send(reply.map(|reply| (reply, version)));
                 }
             }
@@ -328,7 +327,7 @@ impl Driver {
         let quorum = self.quorum.clone();
         let done = self.done.clone();
         tokio::spawn(boxed(async move {
-            // Brokers are assumed to be about as far away as controllers.
+            // Extend the timeout by the latency between controllers, assuming that brokers are about as far away.
             let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
                 Dial::Connected => ProbeResult::Responded,
                 Dial::ConnectionRefused => ProbeResult::ConnectionRefused,

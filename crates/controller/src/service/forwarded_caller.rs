@@ -6,7 +6,8 @@ use raftsman_types::{Caller, ErrorCode};
 
 use crate::decide::RequestError;
 
-/// With an authorizer, a request that names no principal gets the permissions of the peer that sent it.
+/// Sets the principal of a forwarded request. If an authorizer is configured, a request without a principal gets the
+/// permissions of the peer that sent it.
 ///
 /// # Errors
 /// The sender relies on this controller to authorize the caller, but this controller has no authorizer.

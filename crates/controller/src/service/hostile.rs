@@ -18,7 +18,7 @@ pub(crate) fn message(kind: u8, bytes: Bytes) {
     }
 }
 
-/// Converts what could be decoded. Errors are fine here.
+/// Runs `convert` on a successfully decoded message. Errors are ignored, because fuzzed input is usually invalid.
 fn take<M, T>(decoded: Result<M, prost::DecodeError>, convert: impl FnOnce(&M) -> Result<T, ConvertError>) {
     if let Ok(message) = decoded {
         drop(convert(&message));

@@ -1,4 +1,4 @@
-//! Finds the addresses of controllers and brokers, which have reserved connections.
+//! Resolves the IP addresses of controllers and brokers, for which the connection limiter reserves connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -14,7 +14,7 @@ use crate::raft::Quorum;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How often names are resolved again. Containers may get new addresses.
 const RESOLVE_EVERY: Duration = Duration::from_secs(30);
-/// How long a name may take to resolve. After that the next one is tried.
+/// The timeout for resolving one host name, after which the next name is tried.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keeps the known addresses up to date with all controllers and registered brokers.
@@ -33,9 +33,8 @@ pub(crate) async fn track_member_addresses(quorum: Arc<Quorum>, limiter: Arc<Con
 
 type Addresses = BTreeMap<String, Vec<IpAddr>>;
 
-/// Finds the addresses of hosts and reports them as they are found: first hosts that are already
-/// addresses, then names, one after the other. If a name cannot be resolved now, its earlier
-/// addresses stay.
+/// Resolves `hosts` into `addresses`, and calls `tell` as results arrive. IP literals come first, then host names one
+/// at a time. A name that cannot be resolved keeps its previous addresses.
 async fn resolve(hosts: &BTreeSet<String>, addresses: &mut Addresses, mut tell: impl FnMut(&Addresses)) {
     let (literal, names): (Vec<&String>, Vec<&String>) = hosts.iter().partition(|host| host.parse::<IpAddr>().is_ok());
     addresses.extend(literal.into_iter().filter_map(|host| Some((host.clone(), vec![host.parse().ok()?]))));

@@ -102,7 +102,7 @@ fn add(
         figures.disks.insert(broker.id, (space, sizes.values().sum()));
     }
     for (at, bytes) in sizes {
-        // A replica that is still being copied is smaller than the others.
+        // Use the largest replica's size, because a replica that is still being copied is smaller than the others.
         let size = figures.bytes.entry(at).or_default();
         *size = bytes.max(*size);
     }

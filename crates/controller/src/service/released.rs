@@ -31,7 +31,8 @@ fn text(value: &str) -> Str {
 
 pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
     let sender = reference(sender(request.sender.as_ref())?);
-    // These versions have every field of `Administer`. The response to CreateTopics does not contain settings.
+    // Each Kafka API version below can carry every field of `Administer`. In the chosen version of CreateTopics, the
+    // response contains no topic configs.
     let (version, request) = match request.operation.as_ref().ok_or(ConvertError::Missing("operation"))? {
         Operation::CreateTopics(r) => (4, KafkaRequest::CreateTopics(create_topics(r))),
         Operation::DeleteTopics(r) => (6, KafkaRequest::DeleteTopics(delete_topics(r)?)),
@@ -149,7 +150,7 @@ fn result(code: i16, message: Option<&Str>, name: &str) -> pb::OperationResult {
     }
 }
 
-/// One result for each item. An error for the whole request applies to each.
+/// Builds the `Administer` response, with one result per item. A request-level error is repeated for every item.
 pub(super) fn administer_reply(
     reply: Reply,
     version: u64,
@@ -194,7 +195,7 @@ pub(super) fn administer_reply(
             let responses = response.responses.iter();
             responses.map(|r| result(r.error_code, r.error_message.as_ref(), &r.resource_name)).collect()
         }
-        // `Administer` has no other requests.
+        // Other response types are unexpected, because no `Administer` operation produces them.
         _ => names.iter().map(|name| result(ErrorCode::UnknownServerError.code(), None, name)).collect(),
     };
     Ok(pb::AdministerReply { results, version })

@@ -1,9 +1,9 @@
 //! Converts replies of the controller to gRPC.
 //!
-//! A reply of `decide`, even an error, is a message with Kafka's code. A request without a reply
-//! gets a status. `UNAVAILABLE` (ask the active controller, whose address may be in the status'
-//! metadata), `RESOURCE_EXHAUSTED`, `INVALID_ARGUMENT` and `FAILED_PRECONDITION` mean that nothing
-//! was done. `ABORTED` and `DEADLINE_EXCEEDED` mean that it may have been done.
+//! Every reply from `decide`, even an error, becomes a gRPC message with a Kafka error code. A request that gets no
+//! reply from `decide` fails with a gRPC status. `UNAVAILABLE` (ask the active controller, whose address may be in the
+//! status' metadata), `RESOURCE_EXHAUSTED`, `INVALID_ARGUMENT` and `FAILED_PRECONDITION` mean that nothing was done.
+//! `ABORTED` and `DEADLINE_EXCEEDED` mean that it may have been done.
 
 use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, ConvertError, controller as pb, partition_to_pb};
 use raftsman_types::ErrorCode;
@@ -13,7 +13,6 @@ use crate::actor::NotDecided;
 use crate::decide::{PartitionIsrResult, Reply, RequestError};
 use crate::heartbeat::HeartbeatReply;
 
-/// The status for a malformed message.
 pub(super) fn malformed(error: &ConvertError) -> Status {
     Status::invalid_argument(error.to_string())
 }
@@ -129,12 +128,12 @@ pub(super) fn allocate_producer_ids(reply: Reply) -> Result<pb::AllocateProducer
     }
 }
 
-/// An error for the whole request.
+/// Builds the reply to a forwarded request that failed as a whole.
 pub(super) fn not_forwarded(error: RequestError) -> pb::ForwardReply {
     pb::ForwardReply { error_code: code(error.code), error_message: error.message, ..Default::default() }
 }
 
-/// Kafka's response in the version of the request.
+/// Builds the reply to a forwarded request, with the Kafka response encoded in the request's API version.
 pub(super) fn forwarded(reply: Reply, api_version: i32, version: u64) -> Result<pb::ForwardReply, Status> {
     match reply {
         Reply::Forwarded(Ok(response)) => {

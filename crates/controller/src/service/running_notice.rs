@@ -7,8 +7,8 @@ use tonic::{Request, Response, Status};
 
 use crate::raft::{MetadataFeed, Quorum};
 
-/// Tells nodes that still wait for a takeover from Kafka, or for a rollback to Kafka, that this controller runs, and in
-/// which cluster.
+/// A service that reports that this controller is running, and in which cluster. It is queried by nodes that are still
+/// waiting for a takeover from Kafka or for a rollback to Kafka.
 pub(crate) struct RunningNotice(Arc<MetadataFeed>);
 
 impl RunningNotice {

@@ -12,8 +12,8 @@ use crate::raft::{Quorum, QuorumState};
 const FEATURES_INTERVAL: Duration = Duration::from_secs(5);
 const CLOCKS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Surveys the controllers while this one leads: regularly, and when the term or the number of
-/// members changes.
+/// Queries the controllers' features and clocks while this controller is the leader. The queries run periodically, and
+/// whenever the term or the number of members changes.
 pub(crate) async fn survey_while_leading(
     quorum: Arc<Quorum>,
     states: watch::Receiver<QuorumState>,
@@ -39,7 +39,7 @@ async fn repeat<F: Future<Output = Input>>(
         if inputs.send(survey().await).await.is_err() {
             return;
         }
-        // A change and the timeout both start the next survey.
+        // Ignore the result: the next query is due whether the quorum has changed or the interval has elapsed.
         let _ = timeout(interval, states.wait_for(|state| key(state) != surveyed)).await;
     }
 }

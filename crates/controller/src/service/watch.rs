@@ -16,13 +16,13 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of updates that are queued for a watcher.
 pub(super) const MAX_QUEUED_UPDATES: usize = 4;
 
-/// Sends updates to a watcher, starting with the version that it has. Ends when the watcher does,
-/// or when this controller's store stalls: then only other controllers get new entries.
+/// Streams metadata updates to a watcher, starting from the watcher's version. Stops when the watcher disconnects, or
+/// when this controller's store stalls, because only the other controllers receive new entries then.
 pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadataRequest, updates: Updates) {
     if let Some(position) = request.position
         && let Err(status) = check_history(&quorum, position.into()).await
     {
-        // The watcher may be gone.
+        // Sending fails if the watcher has disconnected, which is harmless.
         let _ = updates.try_send(Err(status));
         return;
     }
@@ -40,7 +40,7 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
                 changed = versions.changed() => changed.is_ok(),
                 () = updates.closed() => false,
                 () = wait_for_stall(&mut stalled) => {
-                    // The watcher or the controller may be gone.
+                    // Ignore a failed send: the watcher may have disconnected, or the controller may have stopped.
                     let _ = updates.try_send(Err(reply::not_active(None)));
                     false
                 }

@@ -31,7 +31,7 @@ impl Groups {
             Some(group) => {
                 let allowed = group.check_commit(generation_id, &request.member_id, request.group_instance_id.as_ref());
                 if matches!(allowed, Ok(()) | Err(ErrorCode::RebalanceInProgress)) {
-                    // A member that commits is alive.
+                    // A commit also renews the member's session.
                     group.touch(ctx, &request.member_id);
                 }
                 allowed
@@ -52,9 +52,8 @@ impl Groups {
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
-    /// Decides a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them
-    /// (KIP-447). Unlike other commits, these may come while the members wait for a new assignment,
-    /// and do not renew a session.
+    /// Handles a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them (KIP-447). Unlike
+    /// other commits, these may come while the members wait for a new assignment, and do not renew a session.
     pub(super) fn commit_in_transaction(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -81,8 +80,8 @@ impl Groups {
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
-    /// Decides a commit. Validates the member of a consumer or streams group. For a classic group, the caller has
-    /// already done so.
+    /// Returns the records and the response for an offset commit. Validates the sender if the group is a consumer or
+    /// streams group. For a classic group, the caller has already done so.
     fn decide_checked_commit(
         &self,
         ctx: &EventContext<'_>,
@@ -132,8 +131,8 @@ impl Groups {
             let sender = group.member(member_id);
             let inputs = sender.map(|member| self.deleted_topics.outdated_inputs(group, member)).unwrap_or_default();
             let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
-                // A deleted topic's offsets are removed when its tasks are marked, so a stored
-                // offset above 0 belongs to another topic.
+                // A deleted topic's offsets are removed when its tasks are marked as outdated. A stored offset above 0
+                // therefore shows that this topic is not the deleted one.
                 inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
                     || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
             };

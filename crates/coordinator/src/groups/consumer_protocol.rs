@@ -1,5 +1,5 @@
-//! What Kafka's classic consumers put into the opaque bytes of a group: a version, then a subscription or an
-//! assignment.
+//! Encodes and decodes the consumer embedded protocol, which classic consumers send as opaque bytes: a version,
+//! followed by a subscription or an assignment.
 
 use std::cmp::min;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ pub(super) fn subscription(bytes: Bytes) -> Option<ConsumerProtocolSubscription>
     read(bytes)
 }
 
-/// Reads an assignment. Zero bytes are an empty assignment.
+/// Decodes an assignment, or returns `None` if it is malformed. An empty buffer is an empty assignment.
 pub(super) fn assignment(bytes: Bytes) -> Option<ConsumerProtocolAssignment> {
     if bytes.is_empty() { Some(ConsumerProtocolAssignment::default()) } else { read(bytes) }
 }

@@ -22,11 +22,11 @@ const RETRY: Duration = Duration::from_secs(1);
 /// for all groups. If the log rejects it, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
-    /// The latest deletions, oldest first. The metadata no longer has their names.
+    /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
     recent: VecDeque<DeletedTopic>,
     /// The deleted topics for which the current step writes records.
     writing: Vec<DeletedTopic>,
-    /// The topics still to be written for each group that waits for a retry.
+    /// For each group whose write awaits a retry, the deleted topics whose records are still to be written.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,
 }
 
@@ -63,14 +63,14 @@ impl DeletedTopics {
         if topics.is_empty() {
             ctx.deadlines.set(ctx.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
         }
-        // For a streams group this can run twice: once for its members and once for its offsets.
+        // Avoid duplicates: a streams group can get here twice, once for its members and once for its offsets.
         if !topics.ends_with(&self.writing) {
             topics.extend_from_slice(&self.writing);
         }
         true
     }
 
-    /// Whether the group's records do not show yet that a topic of this name was deleted.
+    /// Whether a topic of this name was deleted, and the group's records for that deletion still await a retry.
     pub fn is_unwritten(&self, group_id: &Str, name: &Str) -> bool {
         self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
     }

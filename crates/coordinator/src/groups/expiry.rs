@@ -30,7 +30,7 @@ impl Groups {
         for (group_id, topic, partition, _) in pending_offsets(ctx.stored) {
             pending.entry(group_id).or_default().insert((topic, partition));
         }
-        // Share groups stay until they are deleted.
+        // Skip share groups, which never expire.
         for (group_id, stored) in ctx.state.groups_from(first.clone()).filter(|(_, stored)| stored.share.is_none()) {
             if ctx.written().len() >= RECORDS_PER_PASS {
                 return schedule(ctx, Some(group_id.clone()));
@@ -73,9 +73,9 @@ impl Groups {
     }
 }
 
-/// Since when a consumer or streams group without members is known to be empty, and the records that store this time.
-/// Kafka's records have no field for it. The last member leaves an epoch without an assignment, so the first pass that
-/// finds the group writes that assignment, whose timestamp is used.
+/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store that
+/// time. Kafka's records have no field for it, so the timestamp of the target assignment is used. When the last member
+/// leaves, the new epoch has no target assignment, and the first expiry pass to find the group writes one.
 fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
     if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {
         let mut draft = consumer::Draft::of(group_id, Some(group));

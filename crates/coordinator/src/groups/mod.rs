@@ -1,11 +1,11 @@
-//! Groups and the offsets committed for them: the machine behind `__consumer_offsets`.
+//! Groups and the offsets committed for them: the state machine behind `__consumer_offsets`.
 //!
-//! Members of a [`classic`] group divide the partitions themselves. Only the resulting generation
-//! is stored; sessions and the current rebalance are in memory. Of [`consumer`] groups (KIP-848),
-//! [`share`] groups (KIP-932) and [`streams`] groups (KIP-1071) everything but timers is stored.
-//! Functions in `offsets` read the state and decide records; none changes it.
+//! Members of a [`classic`] group divide the partitions themselves. Only the resulting generation is stored; sessions
+//! and the current rebalance are in memory. Of [`consumer`] groups (KIP-848), [`share`] groups (KIP-932) and
+//! [`streams`] groups (KIP-1071) everything but timers is stored. Functions in `offsets` read the state and decide
+//! records; none changes it.
 //!
-//! The kinds of groups use `config`, `state` and `request`, which use none of them.
+//! The modules for the group types depend on `config`, `state` and `request`, never the reverse.
 //!
 //! Reading order: [`Request`], [`State`], `serve`, `classic`, `consumer`, `offsets`.
 
@@ -59,7 +59,7 @@ pub struct Groups {
     member_timers: MemberTimers,
     /// The cluster's topics, and settings of groups.
     image: Arc<MetadataImage>,
-    /// Whether the machine has been given metadata since it was loaded.
+    /// Whether a metadata image has arrived since this partition was loaded.
     has_image: bool,
     topic_changes: TopicChanges,
     deleted_topics: DeletedTopics,
@@ -105,9 +105,9 @@ pub enum Call {
 /// The results of [`Call`]s.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CallResult {
-    /// The topics of a streams group were created, unless `failure` says why not.
+    /// The result of creating a streams group's internal topics. `failure` holds the reason if the creation failed.
     TopicsCreated { group_id: Str, failure: Option<String> },
-    /// The partitions that have a start offset now. Those that failed are missing.
+    /// The share partitions whose start offsets were stored. Partitions that failed to initialize are omitted.
     SharePartitionsInitialized(NewSharePartitions),
 }
 
@@ -127,7 +127,7 @@ impl Machine for Groups {
         state.replay(record);
     }
 
-    /// Members of loaded groups start with a full session.
+    /// Builds the in-memory state of all stored groups. Each member's session timeout starts now.
     fn load(ctx: &mut EventContext<'_>) -> Groups {
         let mut groups = Groups::default();
         for (id, stored) in ctx.state.groups() {
@@ -243,7 +243,7 @@ impl Machine for Groups {
 }
 
 impl Groups {
-    /// Builds a group's in-memory state from what is stored. Members start with a full session.
+    /// Builds a group's in-memory state from what is stored. Each member's session timeout starts now.
     fn load_group(&mut self, ctx: &mut EventContext<'_>, id: &Str, stored: &StoredGroup) {
         if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
             self.start_consumer_timers(ctx, id, group);
@@ -256,8 +256,8 @@ impl Groups {
         }
     }
 
-    /// Takes new metadata; members learn of it with their next heartbeats. The first image after
-    /// loading brings the groups' own settings, so sessions are restarted with those.
+    /// Installs a new metadata image. Members see its effects with their next heartbeats. The first image after loading
+    /// provides the per-group settings, so all sessions are restarted with the timeouts from that image.
     fn on_topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
@@ -301,7 +301,7 @@ impl Groups {
     /// Drops a classic group that has neither members nor a stored record.
     fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
         let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
-        // The group's first record may be in flight. If none was written, the generation is still 0.
+        // Keep a group whose generation is above 0, because its first record may still be in flight.
         if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
             self.classic.remove(group_id);
         }

@@ -11,10 +11,11 @@ use raftsman_types::MonotonicTime;
 
 /// The heartbeat interval while a group of up to 100 members rebalances.
 const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
-/// The minimum heartbeat interval per member during a rebalance, which bounds the load from large groups.
+/// During a rebalance, the heartbeat interval is at least this duration times the number of members. This bounds the
+/// load from large groups.
 const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
-/// The interval of a settled group is at most the time since its last assignment divided by this,
-/// because changes often follow each other.
+/// After a rebalance, the heartbeat interval grows with the time since the last assignment, divided by this factor. The
+/// interval starts short because one change is often followed by another.
 const CALMING: u32 = 10;
 /// A slow member's minimum interval is halved after its heartbeats have been on time for this long.
 const RECOVERY: Duration = Duration::from_secs(5);
@@ -44,8 +45,8 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// The pace after a heartbeat at `now`: the interval that the group wants, or a longer one for
-    /// a slow member, and at most the configured one.
+    /// Computes a member's next heartbeat interval after a heartbeat at `now`. The interval is `wanted`, or longer if
+    /// the member has been late, but never exceeds `configured`.
     pub fn after(before: Option<Pace>, now: MonotonicTime, wanted: Duration, configured: Duration) -> Pace {
         let (least, least_since) = match before {
             None => (Duration::ZERO, now),

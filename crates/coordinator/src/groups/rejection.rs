@@ -61,7 +61,7 @@ impl Request {
     /// Maps an error to one that consumers expect from this API, because they treat unexpected errors as fatal.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
         match (self, error) {
-            // The member's session starts only when the group is loaded, so it has nothing to do.
+            // Report success: the member's session starts only once the group is loaded, so the member need not act.
             (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             // The current rebalance is lost: the member has to join again.
             (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,

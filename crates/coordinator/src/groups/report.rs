@@ -43,7 +43,7 @@ impl Groups {
                     group.state() == GroupState::PreparingRebalance || group.generation() != before.generation;
                 if has_begun && !before.is_rebalancing { classic_cause(origin, request, before) } else { None }
             }
-            // An administrator's change of offsets may create a share group.
+            // An administrator's offset change may create a share group, but that is not a rebalance.
             None if matches!(request, Request::ShareGroupTopics(..)) => None,
             None => epoch_cause(ctx, origin, group_id),
         };
@@ -73,7 +73,8 @@ fn classic_cause(origin: &Origin, request: &Request, before: ClassicBefore) -> O
     })
 }
 
-/// The cause of the epoch that this step starts in a consumer, share or streams group.
+/// Returns why the records just written start a rebalance in a consumer, share or streams group, or `None` if they do
+/// not start one.
 fn epoch_cause(ctx: &EventContext<'_>, origin: &Origin, group_id: &str) -> Option<RebalanceCause> {
     if !ctx.written().iter().any(starts_epoch) || awaits_assignment(ctx.state, group_id) {
         return None;

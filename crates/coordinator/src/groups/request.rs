@@ -45,24 +45,22 @@ pub enum Request {
     /// Like `OffsetFetch`, but an offset that an open transaction may change is rejected with UNSTABLE_OFFSET_COMMIT
     /// (KIP-447).
     StableOffsetFetch(OffsetFetchRequestGroup),
-    /// Deletes single offsets.
+    /// Deletes the offsets of the given partitions.
     OffsetDelete(OffsetDeleteRequest),
     /// Describes a group and its members.
     DescribeGroup(Str),
-    /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with its
-    /// caller.
+    /// Joins, stays in or leaves a consumer group (KIP-848). The `Subscriber` identifies the client.
     ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Subscriber),
     /// Describes a consumer group and its members.
     DescribeConsumerGroup(Str),
-    /// A heartbeat of a share group's member, also to join and to leave (KIP-932).
+    /// Joins, stays in or leaves a share group (KIP-932).
     ShareGroupHeartbeat(ShareGroupHeartbeatRequest),
     /// Describes a share group and its members.
     DescribeShareGroup(Str),
     /// Applies a change to the topics that a share group has read, and lists them. A change needs
     /// an empty group.
     ShareGroupTopics(Str, ShareTopicsChange),
-    /// A heartbeat of a streams group's member, also to join and to leave (KIP-1071), with the
-    /// client's identity.
+    /// Joins, stays in or leaves a streams group (KIP-1071). The `Subscriber` identifies the client.
     StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Subscriber),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
@@ -110,7 +108,8 @@ pub struct ShareTopicsChange {
     pub removed: Vec<Uuid>,
 }
 
-/// Whether a share group is empty, its epoch, and the topics that it has read: id, name, partitions.
+/// A tuple of whether a share group is empty, its group epoch, and the topics that it has read. Each topic is given by
+/// its id, name and partitions.
 pub type ShareGroupTopics = (bool, i32, Vec<(Uuid, Str, Vec<i32>)>);
 
 impl Request {
@@ -153,8 +152,8 @@ impl Request {
     /// Validates the request without the group's state, before the coordinator lookup.
     ///
     /// # Errors
-    /// INVALID_GROUP_ID for the group with the empty name, except that it may store offsets, as in Kafka;
-    /// INVALID_SESSION_TIMEOUT outside of the configured bounds.
+    /// Returns INVALID_GROUP_ID if the group id is empty, although such a group may store offsets, as in Kafka. Returns
+    /// INVALID_SESSION_TIMEOUT if the session timeout is outside the configured bounds.
     pub fn check(&self, config: &CoordinatorConfig) -> Result<(), ErrorCode> {
         let needs_name = matches!(
             self,

@@ -10,9 +10,9 @@ const MAX_NAMES: usize = 10_000;
 /// Recently changed topics. A group rechecks its metadata only if it reads one of them.
 #[derive(Debug, Default)]
 pub(super) struct TopicChanges {
-    /// Topics that were created or deleted, have grown or have other replicas, oldest first.
+    /// The topics that were created or deleted, or whose partition count or replicas changed, oldest first.
     names: Vec<Arc<str>>,
-    /// For each group that has checked its topics, how many of `names` the check covered.
+    /// Maps each group that has checked its topics to the length of `names` at the time of that check.
     checked: HashMap<Str, usize>,
 }
 
@@ -31,7 +31,8 @@ impl TopicChanges {
         }
     }
 
-    /// Whether a group has to check its topics. `reads_any` says whether it reads one of the names.
+    /// Returns whether a group has to recheck its topics. `reads_any` is given the topics that changed since the
+    /// group's last check, and returns whether the group reads any of them.
     pub fn needs_check(&mut self, group_id: &str, reads_any: impl FnOnce(&[Arc<str>]) -> bool) -> bool {
         let Some(checked) = self.checked.get_mut(group_id) else { return true };
         let unchecked = &self.names[std::mem::replace(checked, self.names.len())..];

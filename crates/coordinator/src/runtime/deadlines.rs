@@ -17,7 +17,7 @@ impl<T> Default for Deadlines<T> {
 }
 
 impl<T: Ord> Deadlines<T> {
-    /// Sets a timer. The machine gets it as an input when its time has come.
+    /// Sets a timer, which the state machine receives as an input at time `at`.
     pub fn set(&mut self, at: MonotonicTime, name: &Str, timer: T) {
         self.entries.insert((at, name.clone(), timer));
     }

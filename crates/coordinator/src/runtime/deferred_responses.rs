@@ -2,10 +2,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::{Effect, Machine, Record, RequestId, WriteId};
 
-/// The capacity that the map of uncommitted subjects keeps when it shrinks.
+/// The minimum capacity that `DeferredResponses::uncommitted` keeps when it shrinks.
 const SUBJECTS_KEPT: usize = 256;
 
-/// A response or a call that must not leave the shard yet.
+/// A response, or a request to another broker, that is held until the records it depends on are committed.
 #[derive(Debug)]
 pub(super) enum Outgoing<M: Machine> {
     Reply(RequestId, M::Reply),
@@ -76,7 +76,8 @@ impl<M: Machine> DeferredResponses<M> {
         self.last
     }
 
-    /// Sends messages: immediately, or when the write that each depends on is committed.
+    /// Holds each message until the write that it depends on is committed. If that write is already committed, the
+    /// message is added to `effects` immediately.
     pub fn park(&mut self, outgoing: Vec<(Outgoing<M>, WriteId)>, effects: &mut Vec<Effect<M>>) {
         for (message, after) in outgoing {
             if after <= self.committed {

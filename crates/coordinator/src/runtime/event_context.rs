@@ -53,18 +53,17 @@ impl<'a, M: Machine> EventContext<'a, M> {
         }
     }
 
-    /// Names the subjects that the following responses and calls depend on. They wait until the last write to any of
-    /// these is committed.
+    /// Makes later responses and calls of this step wait until all earlier writes to `subjects` are committed.
     pub fn depend_on<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
         self.depends_on = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
     }
 
-    /// The following responses and calls depend on everything in the partition.
+    /// Makes later responses and calls of this step wait until all earlier writes to the partition are committed.
     pub fn depend_on_all(&mut self) {
         self.depends_on = self.deferred.last_write();
     }
 
-    /// Responds to a request when the records of this step, and all that the response depends on, are committed.
+    /// Queues a response. It is sent once this step's records and the earlier writes that it depends on are committed.
     pub fn reply(&mut self, request: RequestId, reply: M::Reply) {
         self.outgoing.push((Outgoing::Reply(request, reply), self.depends_on));
     }
@@ -76,8 +75,8 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.is_ahead = true;
     }
 
-    /// Like `call`, but the machine does not rely on a response: if the log rejects this step's records, the request is
-    /// not sent, and a timer notices that.
+    /// Like `call`, but if the log rejects this step's records, the request is dropped without notifying the state
+    /// machine. The caller must set a timer to detect that case.
     pub fn call_if_written(&mut self, call: M::Call) {
         self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }
@@ -87,7 +86,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.incidents.push(incident);
     }
 
-    /// The records of this step so far. The state does not have them yet.
+    /// Returns the records that this step has written so far. They have not been applied to `state` yet.
     pub fn written(&self) -> &[M::Record] {
         &self.records
     }

@@ -12,8 +12,8 @@ use rand::Rng;
 use super::{Deadlines, EventContext};
 use crate::CoordinatorMetrics;
 
-/// The rules of one kind of coordinator. A value of the type holds what one partition needs only in
-/// memory: members, sessions, calls under way.
+/// The state machine of one kind of coordinator. Each instance holds one partition's state that is not persisted, such
+/// as members, sessions and in-flight requests to other brokers.
 pub trait Machine: Debug + Sized + Send + 'static {
     /// The internal topic that stores the records.
     const TOPIC: &'static str;
@@ -31,7 +31,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// A request to another broker. The driver completes each call with one [`Input::CallResult`], also if it failed.
     /// Calls of a dropped shard are lost: after loading, the machine makes them again from its state.
     type Call: Debug + Send;
-    /// The result of a call. It contains enough to tell which call it belongs to.
+    /// The result of a call. It must identify the call that it belongs to.
     type CallResult: Debug + Send;
     /// The reasons for which the machine sets timers.
     type Timer: Debug + Ord + Send;
@@ -40,15 +40,15 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// nothing.
     fn replay(state: &mut Self::State, record: &Self::Record);
 
-    /// Creates the machine for a loaded state. It may only set timers here. If a call has to be
-    /// made again, a timer does that.
+    /// Creates the state machine after a partition is loaded. This method may set timers, but must not write or send
+    /// anything. Calls that have to be repeated are sent when a timer fires.
     fn load(ctx: &mut EventContext<'_, Self>) -> Self;
 
-    /// Decides about one input. `rng` is used for ids.
+    /// Handles one input, and adds the resulting records, responses and calls to `ctx`. `rng` generates ids.
     fn step(&mut self, ctx: &mut EventContext<'_, Self>, input: Input<'_, Self>, rng: &mut dyn Rng);
 
-    /// Whether a request writes no record and leaves nothing half changed in memory if it panics.
-    /// The node survives a panic in such a request.
+    /// Whether the request is read-only: it writes no record, and a panic cannot leave in-memory state inconsistent. A
+    /// panic in a read-only request does not stop the node.
     fn only_reads(_request: &Self::Request) -> bool {
         false
     }
@@ -81,7 +81,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Updates the metrics for records that were appended.
     fn count(_records: &[Self::Record], _metrics: &CoordinatorMetrics) {}
 
-    /// Forgets everything in memory. Returns the requests that have no response yet.
+    /// Discards all in-memory state, and returns the requests that have no response yet.
     fn abandon(&mut self) -> Vec<RequestId>;
 }
 
@@ -89,7 +89,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
 pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// The key for compaction.
     type Key: Debug + Eq + Hash + Send;
-    /// What a record is about, and a response can depend on: for example one group's members.
+    /// The entity that a record changes, for example one group's membership. A response waits for uncommitted writes to
+    /// the subjects that it depends on.
     type Subject: Debug + Eq + Hash + Send;
 
     fn key(&self) -> Self::Key;
@@ -143,14 +144,14 @@ pub enum RecordError {
 pub enum Input<'a, M: Machine> {
     /// A client's request. The machine responds with exactly one [`EventContext::reply`], now or later.
     Request(&'a Origin, &'a M::Request),
-    /// The timer of this name is due.
+    /// A timer has fired for the given group id or transactional id.
     Timer(Str, M::Timer),
     /// The response to a call, or the failure to reach the other broker.
     CallResult(M::CallResult),
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
-    /// Topics were created, deleted or have grown, or features or the settings of groups or brokers
-    /// have changed. Each machine also gets this once after it was loaded.
+    /// The metadata has changed: topics were created, deleted or given more partitions, or features, group configs or
+    /// broker configs were updated. Each state machine also receives this input once after loading.
     TopicsChanged(&'a Arc<MetadataImage>),
 }
 

@@ -1,6 +1,6 @@
-/// The partition of a coordinator's topic that stores this name: Java's string hash over UTF-16
-/// units, made non-negative, modulo the number of partitions. It must never change, because it
-/// decides where records are looked for.
+/// Returns the partition of a coordinator's topic that stores this name. The result is the absolute value of Java's
+/// `String.hashCode`, modulo the partition count. The formula must never change, or existing records would not be
+/// found.
 pub fn partition_for(name: &str, partition_count: i32) -> i32 {
     let hash = name.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     // The smallest integer has no absolute value; Kafka uses 0 instead.

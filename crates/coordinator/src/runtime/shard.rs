@@ -12,18 +12,18 @@ use super::{
 };
 use crate::Incident;
 
-/// Number of a shard's write, from 1. 0 means "everything that was loaded".
+/// The sequence number of a shard's write, starting at 1. The value 0 stands for the records read during loading.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);
 
 /// The current time on both clocks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Now {
-    /// For sessions and timeouts.
+    /// The monotonic time, used for sessions and timeouts.
     pub monotonic: MonotonicTime,
-    /// For timestamps in records.
+    /// The wall-clock time, used for timestamps in records.
     pub wall: WallTime,
-    /// Whether nothing may expire, for example because the wall clock is not trusted.
+    /// Whether expiration is suspended, for example because the wall clock is not trusted.
     pub is_expiry_suspended: bool,
 }
 
@@ -37,12 +37,12 @@ pub enum Event<'a, M: Machine> {
     Tick,
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
-    /// Topics were created, deleted or have grown, or groups or brokers have other settings.
+    /// Topics were created, deleted or given more partitions, or group or broker configs have changed.
     TopicsChanged(&'a Arc<MetadataImage>),
     /// The response to an [`Effect::Call`] of this shard.
     CallResult(M::CallResult),
-    /// The log has a marker that ends a producer's transaction, after all earlier records. It
-    /// counts as a write, and [`Shard::last_write`] gives its number.
+    /// A producer's transaction marker was appended to the log, after all earlier records. The marker counts as a
+    /// write, whose id [`Shard::last_write`] returns.
     TransactionEnded(ProducerId, TransactionEnd),
     /// The records of the last [`Effect::Append`] are in the log, in this order and after all
     /// earlier ones.
@@ -55,7 +55,7 @@ pub enum Event<'a, M: Machine> {
     Abandoned(ErrorCode),
 }
 
-/// What the driver has to do, in this order.
+/// An action that the shard's driver has to perform. Effects must be performed in the order in which they are emitted.
 #[derive(Debug)]
 pub enum Effect<M: Machine> {
     /// Append these records together. The next event must be [`Event::Appended`] or
@@ -96,8 +96,7 @@ struct InFlight<M: Machine> {
     records: Arc<[M::Record]>,
     outgoing: Vec<(Outgoing<M>, WriteId)>,
     incidents: Vec<Incident>,
-    /// Whether the machine's memory has already changed as if the records were written and the
-    /// calls made.
+    /// Whether the in-memory state already assumes that the records were written and the calls were sent.
     is_ahead: bool,
 }
 
@@ -117,7 +116,7 @@ impl<M: Machine> Shard<M> {
         self.max_record_bytes = bytes;
     }
 
-    /// The stored state, with everything that has been appended.
+    /// Returns the stored state, including records that are appended but not yet replicated.
     pub fn state(&self) -> &M::State {
         self.stored.state()
     }
@@ -132,7 +131,7 @@ impl<M: Machine> Shard<M> {
         self.deadlines.next()
     }
 
-    /// Handles one event. `rng` is used for ids.
+    /// Handles one event. `rng` is used to generate ids.
     ///
     /// # Panics
     /// If the event after an [`Effect::Append`] does not report its result: all later records would

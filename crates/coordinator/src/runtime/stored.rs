@@ -5,7 +5,7 @@ use raftsman_types::{ProducerEpoch, ProducerId};
 use super::pending::{Pending, Position};
 use super::{Machine, Record};
 
-/// A producer, as transactional batches and markers name it.
+/// The producer id and epoch in a transactional batch or marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalProducer {
     pub id: ProducerId,
@@ -26,9 +26,8 @@ pub enum TransactionEnd {
 pub struct Stored<M: Machine> {
     state: M::State,
     pending: Pending<M::Record>,
-    /// Only while transactions are open: for each key, the position of the record that its value
-    /// comes from. The end of a transaction must not overwrite a later record, because compaction
-    /// keeps the later one.
+    /// The log position of the record that last set each key, tracked only while transactions are open. A committing
+    /// transaction must not overwrite a key that a later record has set, because compaction keeps the later record.
     latest: HashMap<<M::Record as Record>::Key, Position>,
     next: Position,
 }
@@ -45,7 +44,7 @@ impl<M: Machine> Stored<M> {
         &self.state
     }
 
-    /// The open transactions that have records here.
+    /// Returns the producers whose open transactions have records in this partition.
     pub fn open_transactions(&self) -> impl Iterator<Item = ProducerId> {
         self.pending.producers()
     }
@@ -55,7 +54,7 @@ impl<M: Machine> Stored<M> {
         self.pending.newest(key).is_some_and(|newest| newest > self.latest(key))
     }
 
-    /// The records of open transactions that may become valid. Several may have the same key.
+    /// Returns the records that would take effect if their open transactions committed. Several may have the same key.
     pub fn pending(&self) -> impl Iterator<Item = &M::Record> {
         self.pending.producers().flat_map(|producer| self.pending_of(producer))
     }
@@ -75,8 +74,8 @@ impl<M: Machine> Stored<M> {
         self.latest.get(key).copied().unwrap_or_default()
     }
 
-    /// Applies the next record of the log. Returns whether it changed the state: records of a
-    /// transaction wait for its end.
+    /// Replays the next record of the log, and returns whether it was applied to the state. A transactional record is
+    /// not applied until its transaction commits.
     pub fn replay(&mut self, record: &M::Record, transaction: Option<ProducerId>) -> bool {
         self.next += 1;
         match transaction {

@@ -8,13 +8,13 @@ use super::RecordError;
 /// tagged fields (KIP-915).
 const TAGS_READABLE_FROM: i16 = 9;
 
-/// Whether values may have tagged fields. After a takeover, the original Kafka version must be able to read the values
-/// in case of a rollback.
+/// Whether record values may have tagged fields. In a cluster migrated from Kafka, the original Kafka version must
+/// still be able to read the values after a rollback.
 pub(crate) fn may_write_tags(image: &MetadataImage) -> bool {
     image.origin.is_none_or(|kafka| kafka.metadata_version >= TAGS_READABLE_FROM)
 }
 
-/// A key or value of a coordinator's topic: its version, then the message.
+/// Encodes a key or value of a coordinator's topic as the version followed by the message.
 pub(crate) fn versioned(message: &impl Message, version: i16) -> Result<Bytes, EncodeError> {
     let mut w = Writer::new();
     w.i16(version);
@@ -22,7 +22,7 @@ pub(crate) fn versioned(message: &impl Message, version: i16) -> Result<Bytes, E
     Ok(w.into_bytes())
 }
 
-/// Reads a value. `kind` names it in errors.
+/// Decodes a record value that starts with its version. `kind` describes the record type in error messages.
 pub(crate) fn read_versioned<M: Message>(bytes: Bytes, kind: &'static str) -> Result<M, RecordError> {
     let mut r = Reader::new(bytes);
     let version = r.i16()?;

@@ -13,7 +13,7 @@ pub enum Acknowledgement {
     Release,
     /// The record cannot be processed.
     Reject,
-    /// The member needs more time.
+    /// The member renews its acquisition lock, because it needs more time to process the record.
     Renew,
 }
 
@@ -40,7 +40,7 @@ impl Acknowledgement {
 }
 
 impl AcknowledgedBatch {
-    /// The acknowledgements with the ranges that they are for.
+    /// Returns each acknowledgement with the first and last offset that it applies to.
     fn ranges(&self) -> impl Iterator<Item = (Offset, Offset, Acknowledgement)> {
         let is_one = self.kinds.len() == 1;
         (self.first..)
@@ -71,7 +71,7 @@ impl SharePartition {
         let mut previous = -1;
         for batch in batches {
             batch.check()?;
-            // If batches overlapped, only the first acknowledgement of a record would apply.
+            // Overlapping batches are rejected, because only the first acknowledgement of each record would apply.
             if previous >= batch.first {
                 return Err(ErrorCode::InvalidRequest);
             }

@@ -4,7 +4,7 @@ use raftsman_types::{MonotonicTime, Offset};
 use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
-/// The maximum by which the unavailable offsets in one read may outnumber the available offsets.
+/// Limits wasted reads: a log read may span at most this many more unavailable offsets than available offsets.
 const MAX_SKIPPED_OFFSETS: i64 = 16;
 
 /// A batch that was read from the log.
@@ -12,8 +12,7 @@ const MAX_SKIPPED_OFFSETS: i64 = 16;
 pub struct BatchRange {
     pub first: Offset,
     pub last: Offset,
-    /// Whether members may see the batch. Groups that read committed records do not see aborted
-    /// ones.
+    /// Whether members may see the batch. Aborted batches are hidden from `read_committed` groups.
     pub is_visible: bool,
 }
 
@@ -22,9 +21,9 @@ pub struct BatchRange {
 pub struct AcquireRequest<'a> {
     pub member: &'a Str,
     pub max_records: i64,
-    /// Whether `max_records` is exact. Otherwise the last batch is acquired as a whole.
+    /// Whether `max_records` is a hard limit. If not, the last batch is acquired in full even if it exceeds the limit.
     pub is_strict: bool,
-    /// About how many records an [`Acquired`] has.
+    /// The approximate number of records in each [`Acquired`] range.
     pub batch_size: i64,
 }
 
@@ -45,9 +44,9 @@ struct Acquisition {
 }
 
 impl SharePartition {
-    /// How many offsets from [`next_offset`](Self::next_offset) on have to be read to acquire
-    /// `max_records` records, or all that the limits allow. Records behind a large gap are left to
-    /// the next fetch, because the gap would have to be read as well.
+    /// Returns how many offsets to read, starting at [`next_offset`](Self::next_offset), to acquire up to `max_records`
+    /// records within the limits. The range ends before a long run of unavailable offsets, which would be wasteful to
+    /// read. The next fetch gets the records after that run.
     pub fn offsets_to_read(&self, limits: &Limits, max_records: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
         let mut left = max_records;
@@ -71,8 +70,8 @@ impl SharePartition {
         if new > 0 && is_near(self.end, available) { self.end + new - from } else { end - from }
     }
 
-    /// Acquires for a member the available records in the batches read from offset `from`. Offsets between the batches
-    /// no longer have records, and are archived.
+    /// Acquires the available records of the given batches for a member. The batches were read starting at offset
+    /// `from`. Offsets between the batches no longer have records, so they are archived.
     pub fn acquire(
         &mut self,
         now: MonotonicTime,
@@ -188,8 +187,8 @@ impl SharePartition {
     }
 }
 
-/// The maximum number of records in a delivery after repeated redeliveries. Ever smaller deliveries isolate a poison
-/// record, and the last delivery has a single record. `None` while the delivery count is low.
+/// Returns how many records may be redelivered together, or `None` if the delivery count is too low for a limit. The
+/// limit shrinks with each attempt in order to isolate a poison record, down to one record in the last attempt.
 fn redelivery_batch_limit(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {
@@ -202,7 +201,8 @@ fn redelivery_batch_limit(limit: i16, deliveries: i16, together: i64) -> Option<
 }
 
 impl Acquisition {
-    /// Extends the last range by these records, unless it is a full batch already.
+    /// Adds newly acquired records. They are merged into the last range if they are adjacent to it, have the same
+    /// delivery count, and that range has not reached `batch_size`.
     fn add(&mut self, new: Acquired, batch_size: i64) {
         self.count += new.last - new.first + 1;
         match self.records.last_mut() {

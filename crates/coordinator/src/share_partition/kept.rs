@@ -3,23 +3,22 @@ use raftsman_types::{ErrorCode, Offset};
 use super::{Limits, SharePartition, StateBatch};
 use crate::share_state::{Change, NOT_BEGUN, Stored};
 
-/// A share partition in one leader epoch, and how much of it the share coordinator has stored. One
-/// write is under way at a time, and each contains the whole state.
+/// A share partition during one leader epoch. Tracks which changes the share coordinator has persisted. At most one
+/// write is in flight, and each write contains the whole state.
 #[derive(Debug)]
 pub struct KeptPartition {
     machine: SharePartition,
     state_epoch: i32,
     leader_epoch: i32,
-    /// How many of the machine's changes the share coordinator has stored.
+    /// The value of `machine.changes()` up to which the share coordinator has persisted the state.
     stored: u64,
     is_writing: bool,
 }
 
 impl KeptPartition {
-    /// Loads what the last leader has stored, for a log with committed records up to `latest`. A
-    /// group that has not read the partition starts at `first`. Also returns any change that must
-    /// be stored before members get records, because the next leader would otherwise start
-    /// elsewhere.
+    /// Restores the state that the previous leader persisted. `latest` is the end of the log's committed records, and
+    /// `first` is the start offset for a group that has not read the partition yet. If a change is returned, it must be
+    /// persisted before members get records, or the next leader would start at a different offset.
     ///
     /// # Errors
     /// As [`SharePartition::load`].
@@ -30,8 +29,8 @@ impl KeptPartition {
         limits: &Limits,
     ) -> Result<(KeptPartition, Option<Change>), ErrorCode> {
         let start = if stored.start == NOT_BEGUN { first } else { stored.start.min(latest) };
-        // After an unclean election the log may lack records that the group knew. New records will
-        // reuse their offsets.
+        // After an unclean election, the stored state may cover offsets beyond the end of the log. That state is
+        // dropped, because new records will reuse those offsets.
         let there = stored.batches.iter().filter(|batch| batch.first < latest);
         let there: Vec<StateBatch> =
             there.map(|batch| StateBatch { last: batch.last.min(latest - 1), ..*batch }).collect();
@@ -48,7 +47,8 @@ impl KeptPartition {
         &self.machine
     }
 
-    /// Call [`begin_writing`](Self::begin_writing) after a change, so that it gets stored.
+    /// Returns the share partition for modification. Call [`begin_writing`](Self::begin_writing) afterwards to persist
+    /// the change.
     pub fn machine_mut(&mut self) -> &mut SharePartition {
         &mut self.machine
     }
@@ -67,8 +67,8 @@ impl KeptPartition {
         self.is_writing
     }
 
-    /// Everything that has to be stored, with the number of the last change in it. `None` if
-    /// nothing has changed, which ends the writing.
+    /// Returns the current change count and the state to persist. If everything is already persisted, returns `None`
+    /// and records that no write is in flight.
     pub fn next_write(&mut self) -> Option<(u64, Change)> {
         let changes = self.machine.changes();
         self.is_writing = changes != self.stored;

@@ -6,10 +6,11 @@
 //! effect immediately, and is confirmed when the share coordinator has stored it. A leader that
 //! cannot store it drops the whole machine and loads it again.
 //!
-//! A [`KeptPartition`] says what the share coordinator has to store of it, and resumes from what
-//! the last leader has stored.
+//! A [`KeptPartition`] tracks which changes the share coordinator still has to store, and restores the state that the
+//! previous leader stored.
 //!
-//! Time comes in as `now`. Call [`SharePartition::expire`] before anything else that depends on it.
+//! The caller passes the current time as `now`, and must call [`SharePartition::expire`] before any other
+//! time-dependent method.
 
 mod acknowledge;
 mod acquire;
@@ -40,7 +41,7 @@ pub struct Limits {
     pub lock: Duration,
     /// The maximum number of delivery attempts for a record.
     pub deliveries: i16,
-    /// The maximum number of records from the first unfinished one to the last acquired one.
+    /// The maximum number of in-flight records, counted from the start offset to the last acquired record.
     pub records: i64,
     /// Whether rejected and undeliverable records are written to a dead-letter topic before they are archived.
     pub keeps_dead_letters: bool,
@@ -49,12 +50,12 @@ pub struct Limits {
 /// The records of a partition, as a share group sees them.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SharePartition {
-    /// Covers all offsets from `start` to `end`.
+    /// The delivery state of every offset from `start` to `end`.
     spans: Spans,
     start: Offset,
     /// The offset after the last record that was acquired or finished.
     end: Offset,
-    /// Records before this offset were deleted from the log. 0 if the group did not notice any deletion.
+    /// The log start offset when it last overtook `start`, or 0 if it never has. Earlier records have been deleted.
     log_start: Offset,
     /// Counts the changes that have to be stored.
     changes: u64,
@@ -77,7 +78,7 @@ enum Status {
 }
 
 impl SharePartition {
-    /// Loads what was stored. Offsets without a batch were never delivered.
+    /// Restores a share partition from its persisted state. Offsets that no batch covers count as never delivered.
     ///
     /// # Errors
     /// UNKNOWN_SERVER_ERROR if the batches overlap or have an invalid state.
@@ -108,7 +109,7 @@ impl SharePartition {
         Ok(loaded)
     }
 
-    /// The first record that is not finished.
+    /// Returns the offset of the first record that is neither acknowledged nor archived.
     pub fn start(&self) -> Offset {
         self.start
     }
@@ -187,7 +188,7 @@ impl SharePartition {
         self.changes += u64::from(has_changed);
     }
 
-    /// Whether records that members had before can be acquired again.
+    /// Whether any record between the start and end offsets is available for acquisition.
     pub fn has_available(&self) -> bool {
         self.spans.iter().any(|(_, span)| span.status == Status::Available)
     }

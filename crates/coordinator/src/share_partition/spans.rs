@@ -29,7 +29,7 @@ impl Spans {
         self.0.first_key_value().map(|(_, span)| (span, span.last))
     }
 
-    /// Adds a span behind all others.
+    /// Appends a span, or extends the last span if both have the same state.
     pub fn push(&mut self, first: Offset, span: Span) {
         match self.0.last_entry() {
             Some(mut last) if last.get().is_like(&span) => last.get_mut().last = span.last,
@@ -42,7 +42,7 @@ impl Spans {
         self.0 = self.0.split_off(&offset);
     }
 
-    /// The parts of spans within a range.
+    /// Returns the spans that overlap `range`, each with its first and last offset clamped to the range.
     pub fn within(&self, range: RangeInclusive<Offset>) -> impl Iterator<Item = (Offset, Offset, &Span)> {
         let (from, to) = range.into_inner();
         let begin = self.0.range(..=from).next_back().map_or(from, |(first, _)| *first);
@@ -67,7 +67,7 @@ impl Spans {
         self.join(Offset::MIN, Offset::MAX);
     }
 
-    /// Makes a span begin at this offset, if one covers it.
+    /// Splits the span that contains offset `at`, if any, so that a new span begins at `at`.
     fn split(&mut self, at: Offset) {
         let Some((_, span)) = self.0.range_mut(..at).next_back() else { return };
         if span.last >= at {

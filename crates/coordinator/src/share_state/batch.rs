@@ -6,12 +6,12 @@ pub(crate) const ACKNOWLEDGED: i8 = 2;
 pub(crate) const ARCHIVING: i8 = 3;
 pub(crate) const ARCHIVED: i8 = 4;
 
-/// A range of records in the share coordinator's form.
+/// A range of records with the same delivery state and count, as the share coordinator stores it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StateBatch {
     pub first: Offset,
     pub last: Offset,
-    /// Kafka's number of the state.
+    /// Kafka's code for the delivery state.
     pub state: i8,
     pub deliveries: i16,
 }

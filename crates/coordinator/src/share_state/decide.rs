@@ -5,7 +5,7 @@ use raftsman_types::{ErrorCode, WallTime};
 use super::merge::{finished_count, merge};
 use super::{Action, Change, Record, Reply, Request, State, Stored, Value};
 
-/// Decides what a request changes, and its response.
+/// Returns the records to write for a request, and the response.
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
     let stored = state.get(&request.key);
     let next = match &request.action {
@@ -56,7 +56,7 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
 }
 
 fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
-    // A missing state was deleted after the leader read it.
+    // If there is no stored state, it was deleted after the partition leader read it.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if before.leader_epoch > change.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
@@ -66,7 +66,7 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored,
     }
     let (start, batches) = match change.replaces_all() {
         true => (change.start, merge(&[], &change.batches, change.start)),
-        // The network may deliver a write after a newer one.
+        // The change is merged into the stored state, because writes may arrive out of order.
         false => {
             let start = change.start.max(before.start);
             (start, merge(&before.batches, &change.batches, start))

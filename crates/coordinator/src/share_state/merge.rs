@@ -67,7 +67,7 @@ fn progress(batch: &StateBatch) -> (i8, i16) {
     }
 }
 
-/// How many records are finished.
+/// Counts the acknowledged and archived records in `batches`.
 pub(super) fn finished_count(batches: &[StateBatch]) -> i32 {
     let finished = batches.iter().filter(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED));
     let count = finished.fold(0i64, |count, batch| count.saturating_add(batch.last - batch.first).saturating_add(1));

@@ -1,5 +1,5 @@
-//! What share groups have done with the records of partitions: the machine behind
-//! `__share_group_state` (KIP-932).
+//! The share coordinator's state machine, which stores the delivery state of share groups in `__share_group_state`
+//! (KIP-932).
 //!
 //! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for
 //! each group that reads it, and stores here what the next leader has to know. There is one
@@ -32,13 +32,13 @@ pub use batch::StateBatch;
 pub(crate) use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
 pub use record::{Record, Update, Value};
 
-/// The delay after loading before the search for deleted topics. By then this broker's metadata
-/// knows all topics that the state refers to.
+/// How long to wait after loading before removing the state of deleted topics. The delay lets this broker's metadata
+/// catch up, so that a new topic is not mistaken for a deleted one.
 const SWEEP_AFTER: Duration = Duration::from_secs(600);
-/// The offset of a partition that the group has not begun to read.
+/// The start offset of a partition that the group has not read yet.
 pub const NOT_BEGUN: Offset = -1;
 
-/// A partition as one share group reads it. Keys are ordered by topic first.
+/// Identifies a share partition: a topic partition and a share group. Keys are ordered by topic first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key {
     pub topic: Uuid,
@@ -53,7 +53,7 @@ pub struct Stored {
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: i32,
-    /// The first record that is not finished, or [`NOT_BEGUN`].
+    /// The offset of the first record that is neither acknowledged nor archived, or [`NOT_BEGUN`].
     pub start: Offset,
     /// The number of acknowledged or archived records from `start` on; -1 if unknown.
     pub finished_count: i32,
@@ -96,24 +96,24 @@ pub enum Action {
     Read { leader_epoch: i32 },
     /// Stores what a leader has changed.
     Write(Change),
-    /// Forgets the state.
+    /// Deletes the share partition's state.
     Delete,
-    /// Reads without the batches.
+    /// Reads a summary of the state, which omits the state batches.
     Summarize,
     /// Writes the state again, if there is one, so that all its earlier records can be deleted.
     /// Only the coordinator's own broker asks for this.
     Rewrite,
 }
 
-/// What a leader has changed.
+/// An update of a share partition's state, sent by the partition leader.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
     pub state_epoch: i32,
     pub leader_epoch: i32,
     /// The new start offset, or -1 to keep the old one.
     pub start: Offset,
-    /// The number of finished records, or -1 if the leader's log has lost records that the group knew. With -1 and a
-    /// start offset, the change replaces the stored state.
+    /// The number of acknowledged or archived records, or -1 if the leader's log has lost records that the stored state
+    /// covers. If this is -1 and `start` is set, the change replaces the stored state instead of being merged.
     pub finished_count: i32,
     /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
@@ -125,7 +125,7 @@ impl Change {
     }
 }
 
-/// The state after the request; `None` after it was deleted, or if there is none to summarize.
+/// The share partition's state after the request, or `None` if the state was deleted or does not exist.
 pub type Reply = Result<Option<Arc<Stored>>, ErrorCode>;
 
 /// The machine for share state. It keeps nothing in memory but the cluster's metadata.
@@ -140,7 +140,7 @@ type EventContext<'a> = runtime::EventContext<'a, ShareState>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sweep;
 
-/// This machine makes no calls.
+/// An uninhabited call type, because the share coordinator sends no requests to other brokers.
 #[derive(Debug)]
 pub enum NoCall {}
 

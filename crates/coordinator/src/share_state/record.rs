@@ -11,7 +11,7 @@ use super::{Key, Stored};
 use crate::runtime::{self, RecordError, read_versioned, versioned};
 use crate::share_state::StateBatch;
 
-/// The types of keys. Both have the fields of a snapshot's key.
+/// The key types of ShareSnapshot and ShareUpdate records. Both keys have the same fields.
 const SNAPSHOT: i16 = 0;
 const UPDATE: i16 = 1;
 const VALUE: i16 = 0;
@@ -33,7 +33,7 @@ pub enum Value {
     Tombstone,
 }
 
-/// What has changed since the record before.
+/// The changes to a share partition's state since its previous record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Update {
     /// The new leader epoch, or -1 if unchanged.

@@ -8,15 +8,16 @@ use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
 /// How long a request waits for a transaction to end. After that, the client is told to retry.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a broker's request waits. Such a request covers many transactions, and the slowest one delays all.
+/// How long an AddPartitionsToTxn request from a broker waits for a transaction to end. The timeout is short because
+/// the request covers many transactions, and the slowest one delays the whole response.
 const BROKERS_TIMEOUT: Duration = Duration::from_millis(100);
 /// The first version of AddPartitionsToTxn that brokers send.
 const OF_BROKERS_FROM: i16 = 4;
 
-/// How long a commit that arrived before its records is remembered.
+/// How long the coordinator remembers that a producer tried to commit before it had written any records.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The minimum time between two steps for one transactional id, because a step decides about each
-/// id only once.
+/// The minimum delay between handling a transactional id and firing its timer. One step of the state machine may handle
+/// each id only once.
 const TICK: Duration = Duration::from_millis(1);
 
 /// The in-memory state of one transactional id. Losing this state is safe: a timer reads the stored transaction and
@@ -24,15 +25,15 @@ const TICK: Duration = Duration::from_millis(1);
 /// case the log rejects the record.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
-    /// Requests that are decided later, in the order in which they came.
+    /// The requests that cannot be handled yet, in arrival order.
     pub held: Vec<HeldRequest>,
-    /// Whether an unused producer id was asked for.
+    /// Whether a request for a new producer id is in flight.
     pub awaits_producer_id: bool,
-    /// When the open transaction is aborted.
+    /// The time at which the open transaction times out and is aborted.
     pub times_out_at: Option<MonotonicTime>,
     /// The markers of the transaction that is ending.
     pub markers: Option<MarkerProgress>,
-    /// The sender and time of the first in a series of commits without records.
+    /// The producer that tried to commit before it had written any records, and the time of its first attempt.
     early_commit: Option<(TransactionalProducer, MonotonicTime)>,
     /// When the timer of this transactional id fires.
     wakes_at: Option<MonotonicTime>,
@@ -40,13 +41,14 @@ pub(super) struct Activity {
     looked_at: MonotonicTime,
 }
 
-/// A request that is decided later.
+/// A request that waits for transaction markers or for a new producer id.
 #[derive(Debug)]
 pub(super) struct HeldRequest {
     pub origin: Origin,
     pub request: Request,
     pub came_at: MonotonicTime,
-    /// Whether the request waits for an unused producer id. That call always gets a result.
+    /// Whether the request waits for a new producer id. This wait has no timeout, because the allocation always returns
+    /// a result.
     pub awaits_producer_id: bool,
 }
 
@@ -68,12 +70,12 @@ pub(super) struct MarkerProgress {
     pub again_at: Option<MonotonicTime>,
     /// The backoff before the next retry.
     pub pause: Duration,
-    /// Whether the first call is made only once the log has accepted the outcome.
+    /// Whether the first marker request still waits for the log to accept the PrepareCommit or PrepareAbort record.
     pub awaits_record: bool,
 }
 
 impl MarkerProgress {
-    /// The progress when it is unknown: all markers are requested again.
+    /// Returns the state to use when it is unknown which markers were written. All markers are then sent again.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
         MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO, awaits_record: false }
     }
@@ -84,7 +86,7 @@ impl MarkerProgress {
 }
 
 impl Activity {
-    /// The earliest time at which there is something to do.
+    /// Returns the time of this transactional id's next timeout or retry, if any.
     fn next_time(&self) -> Option<MonotonicTime> {
         let held = self.held.iter().filter_map(HeldRequest::until).min();
         let again_at = self.markers.as_ref().and_then(|markers| markers.again_at);
@@ -97,8 +99,8 @@ impl Activity {
         self.held.is_empty() && !self.awaits_producer_id && self.markers.is_none() && self.wakes_at.is_none()
     }
 
-    /// The error for a commit without records. It is retriable for a short time, in which the
-    /// records may still arrive.
+    /// Returns the error for a commit of a transaction that has no records. The error is retriable during
+    /// `WAIT_TIMEOUT`, because the records may still arrive.
     pub fn reject_early_commit(&mut self, sender: TransactionalProducer, now: MonotonicTime) -> ErrorCode {
         let first = match self.early_commit {
             Some((known, first)) if known == sender => first,
@@ -163,7 +165,7 @@ impl Transactions {
         self.set_timer(&record.id, deadlines);
     }
 
-    /// Records that the id's timer has fired, and forgets an expired early commit.
+    /// Records that the transactional id's timer has fired, and clears `early_commit` if it has expired.
     pub(super) fn on_timer_fired(&mut self, id: &Str, now: MonotonicTime) -> &mut Activity {
         let activity = self.activity(id);
         activity.wakes_at = None;
@@ -171,8 +173,8 @@ impl Transactions {
         activity
     }
 
-    /// Forgets the calls of a step whose records were rejected, because they were never made. Returns the requests that
-    /// may have waited for them. The timer repeats calls for markers.
+    /// Cleans up after the log rejected a step's records, in which case the step's calls were never sent. Removes and
+    /// returns the held requests, which may be waiting for those calls. The timer resends marker requests.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;
@@ -181,7 +183,7 @@ impl Transactions {
         held.into_iter().map(|held| held.origin.request).collect()
     }
 
-    /// Forgets everything and returns the requests that are held.
+    /// Discards the in-memory state of all transactional ids, and returns the requests that were waiting.
     pub(super) fn forget_all(&mut self) -> Vec<RequestId> {
         self.activities.drain().flat_map(|(_, activity)| activity.held).map(|held| held.origin.request).collect()
     }

@@ -9,18 +9,19 @@ pub(super) type Decided = Result<Decision, ErrorCode>;
 /// The outcome of deciding a request.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Decision {
-    /// Nothing changes.
+    /// The response is sent without changing the transaction.
     Reply(Reply),
     /// The transaction is written, and then the reply is sent.
     Write(Transaction, Reply),
-    /// The write ends the open transaction. Once it has ended, the request is decided again.
+    /// The open transaction must end first. This state is written to end it, and then the request is handled again.
     EndFirst(Transaction),
     /// The request is decided again once the markers that it waits for are written.
     AwaitEnd,
-    /// There is nothing to commit yet. Kafka's client (4.x) can send a commit before its records. It sends the records
-    /// when it is told to try again, and treats any other error as fatal.
+    /// The commit is rejected with a retriable error, because the transaction has no records yet. Kafka's 4.x client
+    /// can send a commit before its records. It sends the records after a retriable error, and treats any other error
+    /// as fatal.
     IsEarly(TransactionalProducer),
-    /// The request is decided again with an unused producer id.
+    /// The request is handled again once a new producer id has been allocated.
     AwaitProducerId,
 }
 

@@ -1,8 +1,8 @@
 //! Markers for topics that are deleted during a transaction and may be undeleted.
 //!
-//! The transaction completes without these markers. They stay in the record of the transactional id
-//! until the topic is undeleted and has them, or expires. Until then the partition cannot join
-//! another transaction of the producer, whose marker would decide the earlier records, too.
+//! The transaction completes without these markers. The markers stay in the transactional id's record until they are
+//! written to the undeleted topic, or the deleted topic expires. Until then, the partition cannot join another
+//! transaction of the same producer, because that transaction's marker would also commit or abort the earlier records.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -66,7 +66,8 @@ impl Transaction {
                 self.deferred.push(DeferredMarkers { topic_id, partitions, producer, end, bumps_epoch });
             }
             match current {
-                // Without partition verification, a new topic of the name may have records, too.
+                // A new topic with the same name gets a marker too. Without partition verification, the producer may
+                // have written to it.
                 Some(current) => self.topic_ids.insert((name, current)),
                 None => deleted_names.insert(name),
             };
@@ -91,8 +92,8 @@ impl Transactions {
         }
     }
 
-    /// Sets the timer if some deferred markers can be written. The calls get a step of their own, because the calls of
-    /// a step are dropped if the log rejects its records.
+    /// Sets an immediate timer if any deferred markers can be written now. The markers are not sent in the current
+    /// step, because its calls are dropped if the log rejects its records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);
@@ -100,7 +101,7 @@ impl Transactions {
     }
 
     pub(super) fn send_deferred(&mut self, ctx: &mut EventContext<'_>, id: &Str) {
-        // A duplicate call could arrive during the producer's next transaction.
+        // Do not resend markers that are in flight: a duplicate could arrive during the producer's next transaction.
         if self.deferred_calls.contains_key(id) {
             return;
         }

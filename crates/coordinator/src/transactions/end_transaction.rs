@@ -28,8 +28,8 @@ pub(super) fn decide_end_transaction(
     }
 }
 
-/// Ends a transaction in the older protocol. There all transactions of a client have one epoch, so
-/// a late request cannot be told from one for the next transaction (KAFKA-17754).
+/// Ends a transaction without an epoch bump, as before KIP-890. All transactions of the client share one epoch, so a
+/// delayed EndTxn is indistinguishable from an EndTxn for the next transaction (KAFKA-17754).
 fn end_with_same_epoch(
     stored: &Transaction,
     sender: TransactionalProducer,
@@ -56,9 +56,9 @@ fn end_with_new_epoch(
     {
         return match (was, end) {
             _ if was == end && stored.is_only_fencing() => Ok(renew_producer(stored, unused, now)),
-            // The client did not get the response to its last request.
+            // This is a retry: the client did not receive the previous response.
             _ if was == end => Ok(Decision::Reply(end_txn_reply(stored.successor()))),
-            // The transaction had timed out.
+            // The client wants to commit, but the transaction was already aborted after a timeout.
             (TransactionEnd::Aborted, _) => Err(ErrorCode::ProducerFenced),
             (TransactionEnd::Committed, _) => Err(ErrorCode::InvalidTxnState),
         };
@@ -81,8 +81,8 @@ fn end_with_new_epoch(
     }
 }
 
-/// Gives the client a new producer id, after the coordinator has aborted its transaction in the
-/// last epoch of the old id.
+/// Gives the client a new producer id. This is needed when an abort by the coordinator has used up the last epoch of
+/// the old producer id.
 fn renew_producer(stored: &Transaction, unused: &mut UnusedIds, now: WallTime) -> Decision {
     if stored.status.is_open() {
         return Decision::AwaitEnd;

@@ -29,7 +29,7 @@ pub(super) fn decide_init_producer_id(
     match stored.status {
         Status::Ending(_) => Ok(Decision::AwaitEnd),
         Status::Ongoing => Ok(Decision::EndFirst(stored.fenced(sender, now))),
-        // The client did not get the response to its last request.
+        // This is a retry: the client did not receive the previous response.
         _ if is_repeated && !stored.is_only_fencing() => Ok(Decision::Reply(init_producer_id_reply(stored.producer))),
         _ if stored.has_last_epoch() => Ok(first_epoch(request, sender, unused, now)),
         _ => {

@@ -14,7 +14,7 @@ use crate::runtime::TransactionEnd;
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(20), max: Duration::from_secs(1) };
 
 impl Transactions {
-    /// Requests the markers, once the log has the transaction's outcome.
+    /// Asks the partition leaders to write the markers, once the PrepareCommit or PrepareAbort record is committed.
     pub(super) fn send_markers(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -79,7 +79,7 @@ impl Transactions {
         self.finish_step(ctx, &id);
     }
 
-    /// Records that all markers are written. If the log rejects that, the timer tries again.
+    /// Completes the transaction after all markers are written. If the log rejects the record, the timer retries.
     pub(super) fn end(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
             markers.again_at = Some(ctx.now.monotonic + BACKOFF.max);

@@ -63,7 +63,7 @@ type EventContext<'a> = runtime::EventContext<'a, Transactions>;
 pub enum Timer {
     /// A timeout or retry of a transactional id is due.
     Wake,
-    /// Starts a search for unused transactional ids, from the id that the timer names.
+    /// Starts a scan for expired transactional ids, beginning at the id under which the timer was set.
     Expiry,
     /// Sends the deferred markers of a transactional id.
     DeferredMarkers,

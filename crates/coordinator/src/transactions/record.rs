@@ -15,7 +15,7 @@ const KEY: i16 = 0;
 /// The newest value version without tagged fields.
 const PLAIN_VALUE: i16 = 0;
 const TAGGED_VALUE: i16 = 1;
-/// Kafka's number for clients that get a new epoch for each transaction.
+/// The `client_transaction_version` of clients that get a new epoch for each transaction.
 const EPOCH_BUMPING_CLIENT: i16 = 2;
 
 /// One record of `__transaction_state`: a transactional id, and the state of its transaction.
@@ -25,8 +25,8 @@ pub struct Record {
     pub id: Str,
     /// The new state of the transactional id.
     pub value: Option<Arc<Transaction>>,
-    /// Whether the value leaves out its tagged fields. The next coordinator then does not recognize
-    /// a client that repeats a request with its previous epoch, as in Kafka 3, and has no deferred markers.
+    /// Whether the value is encoded without tagged fields. A coordinator that loads such a value loses the deferred
+    /// markers and, as in Kafka 3, does not recognize retries that use the previous epoch.
     pub omits_tags: bool,
 }
 
@@ -85,7 +85,7 @@ pub(super) fn record_bytes(id: &Str, transaction: &Transaction) -> usize {
     let names: usize = topics.into_iter().map(|topic| topic.len() + PER_TOPIC).sum();
     let deferred_bytes = |partitions: usize| PER_DEFERRED + partitions * size_of::<i32>();
     let deferred: usize = transaction.deferred.iter().map(|markers| deferred_bytes(markers.partitions.len())).sum();
-    // Each topic may be deleted before the transaction ends.
+    // Reserve space for deferred markers of every topic, because any topic may be deleted during the transaction.
     let id_bytes = |(name, _): &(Str, TopicId)| {
         name.len() + PER_TOPIC_ID + deferred_bytes(transaction.partitions_of(name).count())
     };
@@ -156,7 +156,8 @@ fn without_tags(value: TransactionLogValue) -> TransactionLogValue {
     }
 }
 
-/// `None` for a transactional id that Kafka was about to delete.
+/// Converts a record value to a transaction. Returns `None` for the state Dead, in which Kafka was about to delete the
+/// transactional id.
 fn from_value(value: TransactionLogValue) -> Result<Option<Transaction>, RecordError> {
     let Some(status) = status(value.transaction_status)? else { return Ok(None) };
     let bumps_epoch = value.client_transaction_version >= EPOCH_BUMPING_CLIENT;
@@ -183,16 +184,16 @@ fn partitions(topic: &PartitionsSchema) -> impl Iterator<Item = Partition> {
     topic.partition_ids.iter().map(move |partition| (name.clone(), *partition))
 }
 
-/// The producer that the client had before this one. Kafka before 4.4 does not write its epoch, but
-/// the epoch can be derived if the transaction was ended with a new one.
+/// Returns the client's previous producer id and epoch, if known. Kafka before 4.4 does not store the previous epoch,
+/// but it can be derived if ending the transaction bumped the epoch.
 fn previous(
     value: &TransactionLogValue,
     producer: TransactionalProducer,
     status: Status,
 ) -> Option<TransactionalProducer> {
     if value.previous_producer_id < 0 {
-        // Kafka 4.0 does not write the id either. An abort may have fenced the client; a commit
-        // always comes from the epoch before.
+        // Kafka 4.0 does not store the previous producer id. It is derived only for a commit, which the client always
+        // sends with the preceding epoch. An abort may instead have fenced the client.
         let is_commit = matches!(status, Status::Ending(end) | Status::Ended(end) if end == TransactionEnd::Committed);
         let is_bumped = value.client_transaction_version >= EPOCH_BUMPING_CLIENT && producer.epoch.0 > 0;
         let before = || TransactionalProducer { epoch: ProducerEpoch(producer.epoch.0 - 1), ..producer };
@@ -225,7 +226,7 @@ fn status(number: i8) -> Result<Option<Status>, RecordError> {
         0 => Status::Empty,
         1 => Status::Ongoing,
         2 => Status::Ending(TransactionEnd::Committed),
-        // 7 is PrepareEpochFence: the epoch is the fencing one, and the abort has to follow.
+        // 7 is PrepareEpochFence: the epoch was bumped to fence the producer, and the transaction must be aborted.
         3 | 7 => Status::Ending(TransactionEnd::Aborted),
         4 => Status::Ended(TransactionEnd::Committed),
         5 => Status::Ended(TransactionEnd::Aborted),

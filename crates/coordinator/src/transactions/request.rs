@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, ProducerId, TopicId};
 
 use crate::runtime::{TransactionEnd, TransactionalProducer};
 
-/// A partition as transactions name it: topic and index.
+/// A topic name and a partition index.
 pub type Partition = (Str, i32);
 
 /// The topic id that a request's sender has for each topic name. The receiver's metadata may be older or newer, and
@@ -18,12 +18,13 @@ pub type Partition = (Str, i32);
 pub struct TopicIds(pub BTreeMap<Str, TopicId>);
 
 impl TopicIds {
-    /// Whether the sender gave an id for this name, and the image has no such topic under the name.
+    /// Whether the sender gave a topic id for `name`, and that topic is missing from `image` or has a different id
+    /// there.
     pub fn mismatches(&self, name: &Str, image: &MetadataImage) -> bool {
         self.0.get(name).is_some_and(|id| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
     }
 
-    /// The id for a request to another broker; zero if there is none.
+    /// Returns the topic id for `name`, or the zero id if it is unknown. Used in requests to other brokers.
     pub fn id_or_zero(&self, name: &Str) -> TopicId {
         self.0.get(name).copied().unwrap_or(TopicId::ZERO)
     }
@@ -38,11 +39,11 @@ pub enum Request {
     InitProducerId(InitProducerIdRequest),
     /// Adds partitions to a producer's transaction, or checks that they belong to it.
     AddPartitions(AddPartitions),
-    /// Commits or aborts.
+    /// Commits or aborts the producer's transaction.
     EndTransaction(EndTxnRequest),
     /// Describes the transactional id.
     Describe(Str),
-    /// Lists the transactions of this partition of the topic.
+    /// Lists the transactions in this partition of `__transaction_state`.
     List(Filter),
 }
 
@@ -52,11 +53,10 @@ pub struct AddPartitions {
     pub transactional_id: Str,
     /// The producer that writes to the partitions.
     pub producer: TransactionalProducer,
-    /// The partitions. For offsets of a group, the group's partition of `__consumer_offsets`.
+    /// The partitions to add. For an offset commit, this is the group's partition of `__consumer_offsets`.
     pub partitions: BTreeSet<Partition>,
     pub topic_ids: TopicIds,
-    /// Only check that the transaction has the partitions, because the client has added them
-    /// before.
+    /// Whether to only verify that the client has already added the partitions to the transaction.
     pub verify_only: bool,
     /// Whether the client gets a new epoch with each transaction (`transaction.version` 2,
     /// KIP-890).
@@ -66,10 +66,10 @@ pub struct AddPartitions {
 /// A filter for lists of transactions. Empty sets and `None` match everything.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Filter {
-    /// Kafka's names of states.
+    /// The transaction states to match, by their Kafka names.
     pub states: BTreeSet<Str>,
     pub producers: BTreeSet<ProducerId>,
-    /// Only transactions that have been open for longer than this, in milliseconds.
+    /// Matches only transactions that have been open for longer than this many milliseconds.
     pub open_longer_than_ms: Option<i64>,
 }
 
@@ -82,7 +82,7 @@ pub struct ListedTransaction {
     pub state: Str,
 }
 
-/// The responses, in the order of [`Request`].
+/// The response to a [`Request`], with one variant for each kind of request.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     InitProducerId(InitProducerIdResponse),
@@ -119,7 +119,7 @@ pub struct Markers {
     pub bumps_epoch: bool,
 }
 
-/// The results, in the order of [`Call`].
+/// The result of a [`Call`], with one variant for each kind of call.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CallResult {
     /// The new producer id for this transactional id.

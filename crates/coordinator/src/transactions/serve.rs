@@ -79,7 +79,7 @@ impl Transactions {
         self.finish_step(ctx, id);
     }
 
-    /// Decides the held requests, in the order in which they came.
+    /// Retries the transactional id's waiting requests in arrival order.
     pub(super) fn resume(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current) {
         for held in std::mem::take(&mut self.activity(id).held) {
             let asked = OpenRequest { origin: &held.origin, request: &held.request, came_at: held.came_at };
@@ -156,7 +156,7 @@ impl Transactions {
         next.defer_markers(&self.image);
         self.schedule_deferred(ctx, id, &next);
         let next = match next.status {
-            // There is nothing to write markers for.
+            // A transaction without partitions needs no markers, so it completes immediately.
             Status::Ending(end) if next.partitions.is_empty() => next.ended(end, ctx.now.wall),
             _ => next,
         };

@@ -7,18 +7,18 @@ use super::activity::MarkerProgress;
 use super::{EventContext, Record, Status, Timer, Transaction, Transactions};
 use crate::Incident;
 
-/// The minimum time that clients get to find this coordinator before it aborts transactions that
-/// timed out meanwhile.
+/// The minimum time after loading before an open transaction times out, so that its client can find the new
+/// coordinator.
 const GRACE: Duration = Duration::from_secs(10);
-/// The pause before an abort that the log rejected is tried again.
+/// The backoff before retrying an abort whose record the log rejected.
 const RETRY: Duration = Duration::from_secs(1);
-/// About how many tombstones one pass writes. The next pass writes the rest.
+/// The approximate maximum number of transactional ids that one expiry pass deletes. Later passes delete the rest.
 const RECORDS_PER_PASS: usize = 1_000;
-/// The pause between two passes, in which other requests are served.
+/// The pause between two expiry passes, during which other requests are served.
 const PAUSE: Duration = Duration::from_millis(50);
 
 impl Transactions {
-    /// Sets the timers for everything that is under way in a loaded state.
+    /// Creates the state machine for a loaded partition, and sets the timers of its unfinished transactions.
     pub(super) fn load(ctx: &mut EventContext<'_>) -> Transactions {
         let mut loaded = Transactions::default();
         for (id, stored) in ctx.state {
@@ -47,7 +47,8 @@ impl Transactions {
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
-        // Entries that do not fit the stored status are left over from a record that the log rejected.
+        // Clear in-memory state that contradicts the stored status. It is left over from a record that the log
+        // rejected.
         if status != Some(Status::Ongoing) {
             activity.times_out_at = None;
         }
@@ -113,7 +114,8 @@ fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
     ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
-/// How long a transaction that was loaded may still be open. The last coordinator's clock may have differed.
+/// Returns the time until a loaded transaction times out. The result is clamped, because the start time comes from the
+/// previous coordinator's clock.
 fn time_left(stored: &Transaction, ctx: &EventContext<'_>) -> Duration {
     let timeout = i64::from(stored.timeout_ms.max(0));
     let left = stored.started_ms.saturating_add(timeout).saturating_sub(ctx.now.wall.0).clamp(0, timeout);

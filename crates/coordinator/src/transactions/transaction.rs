@@ -6,27 +6,27 @@ use raftsman_types::{ProducerEpoch, ProducerId, TopicId, WallTime};
 use super::Partition;
 use crate::runtime::{TransactionEnd, TransactionalProducer};
 
-/// The highest epoch that a client is given. The one above is reserved for fencing that client.
+/// The highest epoch that a client is given. `i16::MAX` is reserved for fencing that client.
 const LAST_CLIENT_EPOCH: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
 /// The stored state of a transactional id: its producer and the state of its last transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Transaction {
     pub status: Status,
-    /// The producer that may use the transactional id. While a transaction is ending, this is the
-    /// producer of its markers.
+    /// The producer that may use the transactional id. While a transaction is ending, the markers carry this producer
+    /// id and epoch.
     pub producer: TransactionalProducer,
     /// The client's producer id and epoch before `producer`. A client that missed the response retries with them.
     pub previous: Option<TransactionalProducer>,
-    /// While a transaction is ending: the client's next producer id, if the epochs of this one are used up.
+    /// The client's next producer id. Set only while a transaction is ending and the current id's epochs are exhausted.
     pub next_producer_id: Option<ProducerId>,
     /// The partitions in which the transaction has or may have records.
     pub partitions: BTreeSet<Partition>,
-    /// The topics of `partitions`. A name has several ids if the topic was replaced during the
-    /// transaction, and none in records of Kafka and of earlier releases.
+    /// The names and ids of the topics in `partitions`. A name has several ids if the topic was recreated during the
+    /// transaction. Records written by Kafka or by earlier releases have no topic ids.
     pub topic_ids: BTreeSet<(Str, TopicId)>,
-    /// The markers that deleted topics lack, of this and of earlier transactions. At most one for
-    /// each partition.
+    /// The markers of this and earlier transactions that are still unwritten because their topics were deleted. There
+    /// is at most one marker for each partition.
     pub deferred: Vec<DeferredMarkers>,
     /// The longest that a transaction of this client may be open, in milliseconds.
     pub timeout_ms: i32,
@@ -39,7 +39,7 @@ pub struct Transaction {
     pub bumps_epoch: bool,
 }
 
-/// The outcome of a transaction in a topic that was deleted before it got the markers.
+/// The markers that could not be written because their topic was deleted. They are written if it is undeleted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeferredMarkers {
     pub topic_id: TopicId,
@@ -83,7 +83,7 @@ impl Status {
 }
 
 impl Transaction {
-    /// A transactional id whose client has just been given this producer.
+    /// Creates the state of a transactional id whose client has just been assigned `producer`.
     pub(super) fn new(
         producer: TransactionalProducer,
         previous: Option<TransactionalProducer>,
@@ -105,7 +105,7 @@ impl Transaction {
         }
     }
 
-    /// The producer that may use the transactional id after the transaction that is ending.
+    /// Returns the producer id and epoch that the client must use once the current transaction has ended.
     pub(super) fn successor(&self) -> TransactionalProducer {
         match self.next_producer_id {
             Some(id) => TransactionalProducer { id, epoch: ProducerEpoch(0) },
@@ -113,12 +113,12 @@ impl Transaction {
         }
     }
 
-    /// Whether the next epoch needs a new producer id.
+    /// Whether the producer id's epochs are exhausted, so that an epoch bump requires a new producer id.
     pub(super) fn has_last_epoch(&self) -> bool {
         self.producer.epoch >= LAST_CLIENT_EPOCH
     }
 
-    /// Whether the successor's epoch is the one reserved for fencing, which no client has.
+    /// Whether the epoch of `successor()` is `i16::MAX`, which is reserved for fencing and never given to a client.
     pub(super) fn is_only_fencing(&self) -> bool {
         self.successor().epoch > LAST_CLIENT_EPOCH
     }
@@ -145,14 +145,14 @@ impl Transaction {
         next
     }
 
-    /// The transaction after its client has ended it and keeps its epoch.
+    /// Returns the transaction in the PrepareCommit or PrepareAbort state, without an epoch bump.
     pub(super) fn ending(&self, end: TransactionEnd, now: WallTime) -> Transaction {
         let started_ms = if self.started_ms < 0 { now.0 } else { self.started_ms };
         Transaction { status: Status::Ending(end), updated_ms: now.0, started_ms, bumps_epoch: false, ..self.clone() }
     }
 
-    /// The transaction after its client has ended it and gets a new epoch, or `next_producer_id` if
-    /// the epochs are used up.
+    /// Returns the transaction in the PrepareCommit or PrepareAbort state, with an epoch bump. `next_producer_id` is
+    /// the client's new producer id if the epochs are exhausted.
     pub(super) fn ending_with_epoch(
         &self,
         end: TransactionEnd,
@@ -165,14 +165,15 @@ impl Transaction {
         Transaction { producer, previous, next_producer_id, bumps_epoch, ..self.ending(end, now) }
     }
 
-    /// Returns the transaction as aborting, with an epoch that fences its producer. `previous` is that producer if its
-    /// client may recover.
+    /// Returns the transaction in the PrepareAbort state, with a bumped epoch that fences its producer. Pass the fenced
+    /// producer as `previous` to allow its client to recover.
     pub(super) fn fenced(&self, previous: Option<TransactionalProducer>, now: WallTime) -> Transaction {
         let next = self.ending_with_epoch(TransactionEnd::Aborted, None, now);
         Transaction { previous, bumps_epoch: self.bumps_epoch && next.bumps_epoch, ..next }
     }
 
-    /// The transaction after all its markers are written.
+    /// Returns the transaction in the CompleteCommit or CompleteAbort state, which follows once all markers are
+    /// written.
     pub(super) fn ended(&self, end: TransactionEnd, now: WallTime) -> Transaction {
         Transaction {
             status: Status::Ended(end),

@@ -36,7 +36,7 @@ fn of_directory(name: &str, bytes: &[u8]) {
     log_files::write(&fs, &Path::new("/data").join(name), bytes);
     let shared: Arc<dyn FileSystem> = Arc::new(fs);
     let directory = LogDirectory::open(shared, "/data").expect("an empty directory opens");
-    // The file may be refused, but one that we write back must read the same.
+    // The file may be rejected, but one that we write back must read the same.
     bounded(bytes.len(), 8 << 10, || {
         if let Ok(offsets) = directory.read_recovery_points() {
             directory.write_recovery_points(&offsets).expect("memory takes files");

@@ -1,5 +1,5 @@
-//! A group coordinator under any sequence of requests, time steps, commits, refused writes and
-//! reloads. Each request must be answered once, and replaying the written records must give the
+//! A group coordinator under any sequence of requests, time steps, commits, rejected writes and
+//! reloads. Each request must get exactly one response, and replaying the written records must give the
 //! coordinator's state.
 
 use std::collections::BTreeSet;
@@ -28,7 +28,7 @@ const MAX_STEPS: usize = 48;
 /// takes about twenty bytes of input, and is held in the request, the state, its record, the log
 /// kept here and, during a reload, a second state.
 const LIFE_FACTOR: usize = 64;
-/// The memory that any sequence may hold: the answers of every step, and groups of eight members
+/// The memory that any sequence may hold: the responses of every step, and groups of eight members
 /// with their records.
 const LIFE_BESIDE: usize = 256 << 10;
 
@@ -166,7 +166,7 @@ impl DrivenShard {
                     Effect::Reject { request, .. } => {
                         assert!(self.open.remove(&request), "{request:?} is refused after its answer");
                     }
-                    // Calls to other brokers get no answer; groups must cope with that.
+                    // Calls to other brokers get no response; groups must cope with that.
                     Effect::Call(_) | Effect::Report(_) => {}
                 }
             }

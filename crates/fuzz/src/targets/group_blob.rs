@@ -23,7 +23,7 @@ pub(super) fn run(data: &[u8]) {
 
 fn versioned<M: Message>(input: &mut Input<'_>) {
     let version = M::VERSIONS.start() + input.below((M::VERSIONS.end() - M::VERSIONS.start() + 1) as usize) as i16;
-    // The body may be accepted or refused.
+    // The body may be accepted or rejected.
     drop(check_body::<M>(Bytes::copy_from_slice(input.all()), version));
 }
 

@@ -190,7 +190,7 @@ fn small_ones(bytes: &Bytes) {
         );
     }
     if let Some(message) = decode::<metadata::Listener>(bytes) {
-        // A port out of range is refused.
+        // A port out of range is rejected.
         drop(Listener::try_from(&message));
     }
 }

@@ -30,7 +30,7 @@ pub(super) fn run(data: &[u8]) {
     let directory = LogDirectory::open(Arc::new(fs.clone()), "/data").expect("the directory opens");
     let replicas = directory.partitions().expect("memory can be listed");
     if bounded(file.len(), BESIDE, || directory.replay_journal(&replicas)).is_ok() {
-        // The entries may have damaged the log.
+        // The entries may have corrupted the log.
         drop(log_files::open(&fs, false, 0));
     }
 }

@@ -1,4 +1,4 @@
-//! OAUTHBEARER: a client's message with its token, and a provider's keys and answers.
+//! OAUTHBEARER: a client's message with its token, and a provider's keys and responses.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

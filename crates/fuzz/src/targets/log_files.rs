@@ -1,4 +1,4 @@
-//! A partition's directory in memory, intact or damaged, and the checks of the log that is opened
+//! A partition's directory in memory, intact or corrupt, and the checks of the log that is opened
 //! from it.
 
 use std::path::{Path, PathBuf};
@@ -137,7 +137,7 @@ fn read_through(log: &Log) {
         let data = match log.read(offset, 1, i64::MAX, true) {
             Ok(data) => data,
             Err(ReadError::OutOfRange { .. }) => panic!("offset {offset} is in the log and out of its range"),
-            // Reporting damage is a valid result of a read.
+            // Reporting corruption is a valid result of a read.
             Err(_) => return,
         };
         let Some(first) = data.chunks.first().and_then(|chunk| split_batches(chunk.clone(), false).next()) else {

@@ -38,7 +38,7 @@ pub(super) fn check(bytes: &Bytes) {
     assert!(linked.iter().flatten().all(|batch| batch.header().has_sane_offsets()));
     let limits = ValidationLimits { require_keys: false, ..ValidationLimits::at(WallTime(1_000_000)) };
     let plain = bytes.get(22).is_none_or(|attributes| attributes & 7 == 0);
-    // The batches may be accepted or refused. Rules that need the records decompress them, up to
+    // The batches may be accepted or rejected. Rules that need the records decompress them, up to
     // the crate's own limit.
     drop(bounded(bytes.len(), if plain { BESIDE } else { CONVERSION }, || validate(bytes, &limits)));
     for batch in split_batches(bytes.clone(), true).flatten() {

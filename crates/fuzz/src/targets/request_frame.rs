@@ -22,7 +22,7 @@ macro_rules! apis {
         pub(super) const APIS: &[Api] = &[$(Api {
             key: $module::$request::KEY,
             versions: $module::$request::VERSIONS,
-            // The body may be accepted or refused; `check_body` has the assertions.
+            // The body may be accepted or rejected; `check_body` has the assertions.
             decode: |body, version| drop(check_body::<$module::$request>(body, version)),
             default: default_frame::<$module::$request>,
         }),*];
@@ -42,7 +42,7 @@ pub(super) fn run(data: &[u8]) {
     let mut r = Reader::new(frame.clone());
     let Ok(header) = bounded(data.len(), BESIDE, || RequestHeader::decode(&mut r)) else { return };
     check_header(&header);
-    // A broker refuses an unknown key or version at once. Here the body is decoded as another
+    // A broker rejects an unknown key or version at once. Here the body is decoded as another
     // request instead.
     let api = APIS.iter().find(|api| api.key.code() == header.api_key);
     let api = api.unwrap_or(&APIS[usize::from(header.api_key.unsigned_abs()) % APIS.len()]);

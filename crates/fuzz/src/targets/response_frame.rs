@@ -1,4 +1,4 @@
-//! A response as a client reads it. The input chooses the request that it answers; the rest is the
+//! A response as a client reads it. The input chooses the request that it responds to; the rest is the
 //! frame.
 
 use bytes::Bytes;

@@ -9,7 +9,7 @@ pub(super) fn run(data: &[u8]) {
     let mut next = || Schema::parse(format, &String::from_utf8_lossy(parts.next()?), &[]).ok();
     let (Some(schema), other) = (next(), next()) else { return };
     let canonical = schema.canonical_text();
-    // Near a limit, the printed text may be refused.
+    // Near a limit, the printed text may be rejected.
     if let Ok(again) = Schema::parse(format, &canonical, &[]) {
         assert_eq!(again.canonical_text(), canonical, "the stored text is stable");
     }

@@ -17,7 +17,7 @@ use super::user::ConsoleUser;
 /// The most moving partitions that are listed.
 const MOVES: usize = 200;
 
-/// The log directories of all brokers that answer.
+/// The log directories of all brokers that respond.
 pub(crate) async fn disks(user: ConsoleUser) -> HandlerResult {
     let disks = user.disks().await;
     let directory = |description| directory(description, &user);

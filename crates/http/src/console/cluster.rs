@@ -26,7 +26,7 @@ const NAMED: usize = 20;
 /// The most partitions that are drawn one by one.
 const DRAWN: usize = 240;
 
-/// Answers at once without the parameter `seen`, else when something has changed since.
+/// Responds immediately without the parameter `seen`, else when something has changed since.
 pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     if let Some(seen) = query.number("seen")? {
         console.feed.wait_for_news(seen, WAIT_TIMEOUT).await;
@@ -60,7 +60,7 @@ pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, qu
 struct Counts {
     partitions: usize,
     under_replicated: usize,
-    /// Fewer replicas are in sync than `min.insync.replicas`, so acks=all is refused.
+    /// Fewer replicas are in sync than `min.insync.replicas`, so acks=all is rejected.
     read_only: usize,
     leaderless: usize,
     moving: usize,

@@ -10,10 +10,10 @@ use raftsman_types::TopicPartition;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
-/// How old an answer may be.
+/// How old a response may be.
 const FRESH: Duration = Duration::from_secs(3);
 
-/// The log directories of each broker that answered.
+/// The log directories of each broker that responded.
 #[derive(Debug, Default)]
 pub(super) struct Disks {
     pub brokers: BTreeMap<i32, Vec<LogDirDescription>>,
@@ -58,7 +58,7 @@ impl Disks {
 pub(super) struct DiskCache(Mutex<Option<(Instant, Arc<Disks>)>>);
 
 impl DiskCache {
-    /// Brokers that do not answer are left out.
+    /// Brokers that do not respond are left out.
     pub async fn load(&self, client: &Client) -> Arc<Disks> {
         let mut cached = self.0.lock().await;
         if let Some((at, disks)) = cached.as_ref()

@@ -94,7 +94,7 @@ impl Feed {
     /// Waits until the number of changes differs from `seen`, or the time is over.
     pub async fn wait_for_news(&self, seen: u64, at_most: Duration) {
         let mut changes = self.changes.subscribe();
-        // The page also gets an answer after a timeout.
+        // The page also gets a response after a timeout.
         let _ = tokio::time::timeout(at_most, changes.wait_for(|changes| *changes != seen)).await;
     }
 }

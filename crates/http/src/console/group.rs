@@ -55,7 +55,7 @@ impl Kind {
 /// Asks the group's coordinator.
 ///
 /// # Errors
-/// The coordinator does not answer, or refuses.
+/// The coordinator does not respond, or rejects the request.
 pub(super) async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
     let (described, committed, unfinished) = match kind {
         Kind::Consumer => {

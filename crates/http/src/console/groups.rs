@@ -16,7 +16,7 @@ use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 
-/// Groups in one answer. The page asks to type a part of the name if there are more.
+/// Groups in one response. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
 /// Groups that are asked for at the same time.
 const AT_ONCE: usize = 16;
@@ -39,7 +39,7 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
         listed.retain(|group| details.contains_key(&group.group_id));
     }
     let mut lag = consumer_lag(&console, details.values().flat_map(|group| &group.committed)).await.into_iter();
-    // The answers are in the order of the requests, so each group takes its own.
+    // The responses are in the order of the requests, so each group takes its own.
     let behind: BTreeMap<&str, Vec<Option<ConsumerLag>>> = details
         .iter()
         .map(|(name, group)| (name.as_str(), lag.by_ref().take(group.committed.len()).collect()))

@@ -17,7 +17,7 @@ pub(super) const HEADER: &str = "x-raftsman-console";
 /// Set by browsers, and not by scripts: whether the request comes from a page of the same site.
 const FETCH_SITE: &str = "sec-fetch-site";
 
-/// Headers of every answer: only the page's own files are loaded and run, and no other site can
+/// Headers of every response: only the page's own files are loaded and run, and no other site can
 /// embed them.
 pub(super) fn response_headers() -> [(HeaderName, HeaderValue); 5] {
     let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
@@ -44,7 +44,7 @@ impl Guard {
         Guard { names: names.into_iter().map(str::to_ascii_lowercase).filter(|name| !name.is_empty()).collect() }
     }
 
-    /// Why a request is refused, or `None` if it may be answered.
+    /// Why a request is rejected, or `None` if it may be served.
     pub fn rejection(&self, headers: &HeaderMap, is_for_data: bool, image: &MetadataImage) -> Option<String> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let Some(host) = text(HOST.as_str()) else { return Some("the request has no Host header".to_owned()) };

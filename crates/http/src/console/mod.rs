@@ -164,7 +164,7 @@ pub(crate) async fn unknown_request() -> Failure {
     Failure::not_found("the console of this node does not know this request: reload the page")
 }
 
-/// Answers only requests that may be answered, with headers that protect the page.
+/// Serves only allowed requests, with headers that protect the page.
 pub(crate) async fn protect(State(console): State<Shared>, request: Request, next: Next) -> Response {
     let is_for_data = request.uri().path().starts_with("/api");
     let rejection = console.guard.rejection(request.headers(), is_for_data, &console.metadata.load());

@@ -68,7 +68,7 @@ pub(crate) async fn asset(Path(name): Path<String>) -> Response {
 
 fn file(name: &str) -> Response {
     match FILES.iter().find(|(known, _, _)| *known == name) {
-        // Another version of the node may answer next time.
+        // Another version of the node may respond next time.
         Some((_, kind, text)) => ([(CONTENT_TYPE, *kind), (CACHE_CONTROL, "no-cache")], *text).into_response(),
         None => Failure::not_found("there is no such page: the console is at /").into_response(),
     }

@@ -118,7 +118,7 @@ pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, bo
     }
     let written: Written = serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body))
         .map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
-    // The right comes first, so that a refused user does not learn whether the topic exists.
+    // The permission check comes first, so that a denied user does not learn whether the topic exists.
     console.authorize(&user.caller, Operation::Write, Resource::Topic(written.topic.trim()))?;
     topics::find(&console.metadata.load(), written.topic.trim())?;
     if is_internal_topic(written.topic.trim()) {

@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use crate::unread;
 
-/// What a request of the page is answered with.
+/// The response to a request from the page.
 pub(crate) type HandlerResult = Result<Json, Failure>;
 
-/// An answer that is never kept by browsers, because it is soon out of date.
+/// A response that is never kept by browsers, because it is soon out of date.
 #[derive(Debug)]
 pub(crate) struct Json(pub Value);
 

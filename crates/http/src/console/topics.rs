@@ -14,7 +14,7 @@ use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 
-/// Topics in one answer. The page asks to type a part of the name if there are more.
+/// Topics in one response. The page asks to type a part of the name if there are more.
 const TOPICS: usize = 2_000;
 /// Partitions of one topic whose offsets are looked up.
 const PARTITIONS: usize = 2_000;

@@ -44,7 +44,7 @@ impl FromRequestParts<Shared> for ConsoleUser {
 }
 
 impl ConsoleUser {
-    /// For lists. A refusal is not logged.
+    /// For lists. A denial is not logged.
     pub fn may_describe(&self, resource: Resource<'_>) -> bool {
         self.console.authorizer.permits(&self.console.metadata.load(), &self.caller, Operation::Describe, resource)
     }

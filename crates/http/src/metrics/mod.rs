@@ -37,7 +37,7 @@ use crate::proxy::ProxyMetrics;
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// How long the answer waits for groups and the leaders of their partitions. Without them it has no
+/// How long the response waits for groups and the leaders of their partitions. Without them it has no
 /// metrics of groups.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
 

@@ -17,7 +17,7 @@ pub(super) fn write(page: &mut Page, started: SystemTime) {
         page.value(&RESIDENT_BYTES, resident);
     }
     if let Ok(open) = std::fs::read_dir(platform::DESCRIPTORS) {
-        // One of them is this folder.
+        // One of them is this directory.
         page.value(&OPEN_FILES, open.count().saturating_sub(1));
     }
     if let Some(limit) = getrlimit(Resource::Nofile).current {

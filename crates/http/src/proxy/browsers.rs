@@ -8,7 +8,7 @@ use axum::http::request::Parts;
 use super::call::header;
 use crate::console::guard::{host_name, is_local};
 
-/// Why a request is refused, or `None` if it may be answered.
+/// Why a request is rejected, or `None` if it may be served.
 pub(super) fn rejection(
     head: &Parts,
     needs_authentication: bool,
@@ -48,7 +48,7 @@ mod tests {
         let (browser, language) = (("user-agent", "Mozilla/5.0 (KHTML, like Gecko)"), ("accept-language", ""));
         let typed = [browser, language, ("sec-fetch-site", "none"), ("sec-fetch-mode", "navigate")];
         let records = "/consumers/g/instances/i/records";
-        // Whether it is refused without a login, and with one.
+        // Whether it is rejected without credentials, and with them.
         for (host, path, headers, expected) in [
             ("10.0.0.5:8082", records, &[browser, language][..], [true, true]),
             ("other.example:8082", records, &[language], [true, false]),

@@ -45,7 +45,7 @@ pub(crate) fn media_type_of_response(head: &Parts) -> HeaderValue {
 }
 
 impl Call {
-    /// Refuses web pages, and callers without a login where one is needed.
+    /// Rejects web pages, and callers without credentials where authentication is required.
     pub async fn admit(proxy: Arc<Proxy>, caller: Caller, head: Parts) -> Result<Call, Failure> {
         if let Some(why) =
             browsers::rejection(&head, proxy.authenticator.is_some(), proxy.options.advertised_url.as_deref())
@@ -76,7 +76,7 @@ impl Call {
         header(&self.head, name)
     }
 
-    /// A refusal is logged.
+    /// A denial is logged.
     pub fn authorize(&self, operation: Operation, resource: Resource<'_>) -> Result<(), Failure> {
         if self.proxy.config.authorizer.is_authorized(&self.proxy.metadata.load(), &self.caller, operation, resource) {
             return Ok(());
@@ -84,7 +84,7 @@ impl Call {
         Err(Failure::new(40301, format!("{} needs the permission {operation:?} on {resource}", self.caller.principal)))
     }
 
-    /// The topics on which the caller has a right, by name. Refusals are not logged.
+    /// The topics on which the caller has a permission, by name. Denials are not logged.
     pub(super) fn topics(&self, operation: Operation) -> Vec<Arc<TopicImage>> {
         let (image, authorizer) = (self.proxy.metadata.load(), &self.proxy.config.authorizer);
         let is_permitted = |name: &str| authorizer.permits(&image, &self.caller, operation, Resource::Topic(name));
@@ -146,7 +146,7 @@ impl Call {
     /// The bytes are charged as they arrive, not as they are announced.
     pub(super) async fn read(&self, user: &User, body: Body, most: usize) -> Result<(Vec<u8>, Charge), Failure> {
         let too_large = || Failure::new(413, format!("the body may have at most {most} bytes"));
-        // Other clients read no answer before they have sent their body.
+        // Other clients read no response before they have sent their body.
         if self.header("expect").is_some() && body.size_hint().lower() > most as u64 {
             return Err(too_large());
         }

@@ -16,7 +16,7 @@ use super::response::{Failure, HandlerResult, no_content, ok};
 
 const MAX_CONFIGS: usize = 1_000;
 
-/// The cluster's id. A path that names another one is refused.
+/// The cluster's id. A path that names another one is rejected.
 pub(super) fn cluster_id(call: &Call) -> Result<Arc<str>, Failure> {
     let (id, asked) = (call.proxy.broker_status.cluster_id().unwrap_or_default(), call.parameter("cluster"));
     if !asked.is_empty() && asked != &*id {
@@ -45,7 +45,7 @@ pub(crate) async fn topic(call: Call, _: Body) -> HandlerResult {
     ok(&describe_topic(&call, &id, &topic.name, size(&topic)))
 }
 
-/// The controller checks the caller's rights.
+/// The controller checks the caller's permissions.
 pub(crate) async fn create_topic(call: Call, body: Body) -> HandlerResult {
     let id = cluster_id(&call)?;
     let (body, _charge) = call.read_small(body).await?;

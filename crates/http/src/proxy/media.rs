@@ -61,7 +61,7 @@ impl MediaType {
         accept.unwrap_or("*/*").split(',').filter_map(MediaType::parse).filter(|it| *it != MediaType::Octets)
     }
 
-    /// The type of an answer without records.
+    /// The type of a response without records.
     pub fn of_response(accept: Option<&str>, path: &str) -> HeaderValue {
         let is_plain = path.starts_with("/v3/") || MediaType::accepted(accept).next() == Some(MediaType::Json);
         HeaderValue::from_static(if is_plain { "application/json" } else { "application/vnd.kafka.v2+json" })

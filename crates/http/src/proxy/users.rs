@@ -95,7 +95,7 @@ impl Charge {
         Ok(())
     }
 
-    /// Keeps as much of the charge as an answer takes, until that is sent.
+    /// Keeps as much of the charge as a response takes, until that is sent.
     pub fn into_response(mut self, mut text: String) -> Bytes {
         text.shrink_to_fit();
         self.shrink_to(text.len());

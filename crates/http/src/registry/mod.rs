@@ -26,7 +26,7 @@ use crate::uploads::{UploadError, Uploads};
 
 /// Limits the memory of large request bodies.
 const MAX_LARGE_BODIES: usize = 8;
-/// The longest body that is read only so that its client gets the refusal.
+/// The longest body that is read only so that its client gets the rejection.
 const MAX_DISCARDED_BYTES: u64 = 8 * MAX_BODY_BYTES as u64;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -79,7 +79,7 @@ impl RegistryEndpoint {
             || Response::error(413, 413, &format!("The body is truncated, or exceeds {MAX_BODY_BYTES} bytes"));
         let announced = body.size_hint().lower();
         if announced > MAX_BODY_BYTES as u64 {
-            // Other clients read no answer before they have sent their body.
+            // Other clients read no response before they have sent their body.
             if !headers.contains_key(header::EXPECT) && announced <= MAX_DISCARDED_BYTES {
                 let mut chunks = body.into_data_stream();
                 while let Some(Ok(_)) = chunks.next().await {}

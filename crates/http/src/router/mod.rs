@@ -31,7 +31,7 @@ use crate::proxy::Proxy;
 use crate::registry::{self, RegistryEndpoint};
 
 /// What is checked before a handler of the console runs. Where the console has a login, everything
-/// but `Nothing` needs a user. A POST to such a route is a change, which a read-only console refuses.
+/// but `Nothing` needs a user. A POST to such a route is a change, which a read-only console rejects the request.
 #[derive(Debug, Clone, Copy)]
 enum Needs {
     Nothing,
@@ -109,7 +109,7 @@ pub(crate) fn health(node: NodeHandles) -> Router {
     routes.fold(Router::new(), |router, (path, handler)| router.route(path, handler)).with_state(node)
 }
 
-/// The registry has its own table of paths and rights.
+/// The registry has its own table of paths and permissions.
 pub(crate) fn registry(endpoint: RegistryEndpoint) -> Router {
     Router::new().fallback(registry::serve).with_state(Arc::new(endpoint))
 }
@@ -168,7 +168,7 @@ async fn check(
     }
     let response = if is_change { large_bodies::run(request, next).await? } else { next.run(request).await };
     // Some requests wait for news, and the session may have ended meanwhile. A change keeps its
-    // answer, because it has been made.
+    // response, because it has been made.
     let ended =
         session.filter(|(logins, headers)| !is_change && logins.user(headers, &console.metadata.load()).is_none());
     Ok(ended.map_or(response, |(logins, _)| logins.demand()))

@@ -81,7 +81,7 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     ]
 });
 
-/// The method and path of each route, for the test that walks them without rights.
+/// The method and path of each route, for the test that walks them without permissions.
 pub fn proxy_routes() -> impl Iterator<Item = (&'static str, &'static str)> {
     ROUTES.iter().map(|route| (route.method, route.path))
 }

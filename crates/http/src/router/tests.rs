@@ -1,4 +1,4 @@
-//! Walks all routes as callers without a login or without rights.
+//! Walks all routes as callers without credentials or without permissions.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::metrics::Measured;
 
 const ANONYMOUS: &str = "ANONYMOUS";
 
-/// A request for each data route that needs a user, with its status for a user without rights.
+/// A request for each data route that needs a user, with its status for a user without permissions.
 /// `NAME` stands for a topic or group.
 const WALK: &[(&str, &str, u16)] = &[
     ("/cluster", "", 200),
@@ -41,7 +41,7 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/schemas?find=NAME", "", 200),
     ("/schema?subject=hidden-NAME", "", 403),
     ("/schema-settings?subject=hidden-NAME", "{}", 403),
-    // The list comes from brokers, and those of this test do not answer.
+    // The list comes from brokers, and those of this test do not respond.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),
     ("/create-topic?name=NAME", "{}", 403),
@@ -76,7 +76,7 @@ async fn read(response: Response) -> (u16, String) {
     (status, String::from_utf8(to_bytes(response.into_body(), usize::MAX).await.unwrap().to_vec()).unwrap())
 }
 
-/// A console with a login for alice and an authorizer. Its broker never answers.
+/// A console with a login for alice and an authorizer. Its broker never responds.
 fn closed(acls: impl IntoIterator<Item = Acl>) -> (Router, Shared, (TcpListener, TempDir)) {
     let image = sample::image(&[("orders", &[[1, 2, 3]]), ("payroll", &[[1, 2, 3], [2, 3, 1]])]);
     let (broker, log_dir) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());

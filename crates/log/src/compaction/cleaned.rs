@@ -12,8 +12,8 @@ use crate::index::AbortedTransaction;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// A segment's files in the order in which they are renamed. The log file comes last, so once it
-/// has its new name the others have theirs.
+/// The extensions of a segment's files, in rename order. The log file is last, so a renamed log file implies that the
+/// indexes are renamed too.
 const SUFFIXES: [&str; 4] = ["index", "timeindex", "txnindex", "log"];
 
 /// The files of one segment in a state marked by a suffix: `.cleaned` while compaction writes them,
@@ -50,8 +50,8 @@ impl CleanedFiles<'_> {
         Ok(renamed)
     }
 
-    /// Removes the files in this state, the log file first, because the others are useless without
-    /// it.
+    /// Removes the segment's files that have the suffix `state`. The log file is removed first, because the indexes are
+    /// useless without it.
     pub(crate) fn remove(&self, state: &str) -> Result<(), StorageError> {
         SUFFIXES.iter().rev().try_for_each(|suffix| remove_if_exists(&*self.storage.fs, &self.path(suffix, state)))
     }
@@ -73,7 +73,7 @@ impl RenamedFiles {
         if undone.is_ok() { error } else { error.into_permanent() }
     }
 
-    /// The new paths.
+    /// Returns the new paths.
     pub(crate) fn into_paths(self) -> Vec<PathBuf> {
         self.0.into_iter().map(|(_, to)| to).collect()
     }
@@ -87,23 +87,23 @@ pub struct CleanedGroup {
     pub(crate) base_offset: Offset,
     /// Base offsets and sizes of the segments that the compacted segment replaces.
     pub(crate) replaces: Vec<(Offset, u64)>,
-    /// The log's generations when the compaction started.
+    /// The log's generation and compaction count when this compaction started. The swap is rejected if either has
+    /// changed.
     pub(crate) generation: (u64, u64),
-    /// Whether the replaced files have to be removed without `file.delete.delay.ms`.
+    /// Whether disk space is low, so the replaced files must be removed without waiting for `file.delete.delay.ms`.
     pub(crate) needs_space: bool,
 }
 
 impl CleanedGroup {
-    /// Syncs the names of the files. Call it between the two steps of the swap, on a thread that
-    /// may block.
+    /// Syncs the log's directory. Call this between `Log::announce_swap` and `Log::swap`, on a thread that may block.
     pub fn sync_names(&self) -> Result<(), StorageError> {
         self.storage.sync_directory()
     }
 }
 
 impl Drop for CleanedGroup {
-    /// Removes the files of a segment that was not swapped in; opening the log would remove them,
-    /// too. `Log::swap` takes the segment out if its files may be the only copy of the records.
+    /// Removes the compacted segment's files if they were not swapped in, as reopening the log would. If the files may
+    /// be the only copy of the records, `Log::swap` prevents the removal by clearing `segment`.
     fn drop(&mut self) {
         if self.segment.is_some() {
             let files = CleanedFiles { storage: &self.storage, base_offset: self.base_offset };

@@ -4,9 +4,9 @@ use super::plan::SegmentFacts;
 use crate::SEGMENTS_PER_STEP;
 use crate::config::LogConfig;
 
-/// Groups neighbouring segments that are merged into one. Each group fits the size limits of a
-/// segment and its index even if no record is dropped, so small remains of earlier compactions are
-/// merged over time. A group is swapped in under the log's lock, so it has few segments.
+/// Groups neighbouring segments that are merged into one. Each group fits the size limits of a segment and its index
+/// even if no record is dropped, so small remains of earlier compactions are merged over time. A group is swapped in
+/// under the log's lock, so it is limited to `SEGMENTS_PER_STEP` segments.
 pub(crate) fn group_segments(segments: &[SegmentFacts], config: &LogConfig) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut size = 0;

@@ -1,8 +1,8 @@
 use raftsman_types::Offset;
 use siphasher::sip128::SipHasher13;
 
-/// Maps each key to the offset of its newest record, in bounded memory. An open hash table of keyed
-/// 128-bit hashes, because keys can have any length. The probability that two of a hundred million
+/// Maps each key to the offset of its newest record, in bounded memory. The open-addressing table stores a keyed
+/// 128-bit hash instead of each key, because keys can have any length. The probability that two of a hundred million
 /// keys collide is 1 in 10²².
 #[derive(Debug)]
 pub(crate) struct KeyOffsets {
@@ -12,11 +12,11 @@ pub(crate) struct KeyOffsets {
     max_keys: usize,
 }
 
-/// 24 bytes; all zeros means free.
+/// A 24-byte slot of the hash table. A free slot is all zeros.
 #[derive(Debug, Clone, Copy, Default)]
 struct KeySlot {
     hash: [u64; 2],
-    /// The offset plus one.
+    /// The offset of the key's newest record plus one, so that 0 can mark a free slot.
     next_offset: i64,
 }
 
@@ -27,7 +27,7 @@ impl KeyOffsets {
     pub(crate) fn new(bytes: usize, load_factor: f64, max_records: u64, hash_key: &[u8; 16]) -> KeyOffsets {
         let load_factor = load_factor.clamp(0.1, 0.95);
         let wanted = (max_records as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
-        // A search ends at a free slot, so one always has to remain.
+        // Linear probing stops only at a free slot, so at least one slot must always stay free.
         let count = wanted.max(16);
         KeyOffsets {
             hasher: SipHasher13::new_with_key(hash_key),
@@ -52,7 +52,7 @@ impl KeyOffsets {
         true
     }
 
-    /// The offset of the key's newest record, if the key was added.
+    /// Returns the offset of the key's newest record, if the key was added.
     pub(crate) fn newest(&self, key: &[u8]) -> Option<Offset> {
         let (at, is_new) = self.find(key);
         (!is_new).then(|| self.slots[at].next_offset - 1)
@@ -67,7 +67,7 @@ impl KeyOffsets {
         [hash.h1, hash.h2]
     }
 
-    /// The index of the key's slot, and whether that slot is still free because the key is new.
+    /// Returns the index of the key's slot, and whether that slot is still free because the key is new.
     fn find(&self, key: &[u8]) -> (usize, bool) {
         let hash = self.hash(key);
         let count = self.slots.len();

@@ -54,8 +54,8 @@ pub(crate) struct SourceSegment {
     pub(crate) transactions: TransactionIndex,
 }
 
-/// One compaction pass, which runs without the log: it uses only its own copy of the log's state
-/// and the files of sealed segments.
+/// One compaction pass, which runs without the log's lock: it uses only its own copy of the log's state and the files
+/// of sealed segments.
 ///
 /// Call [`Compaction::read_keys`] first, then [`Compaction::next_group`] until it returns `None`. Pass each group to
 /// `Log::announce_swap`, [`CleanedGroup::sync_names`] and `Log::swap`. If the log rejects a group, the pass is over.
@@ -69,7 +69,7 @@ pub struct Compaction {
     pub(crate) now: WallTime,
     pub(crate) last_batches: HashMap<ProducerId, LastBatches>,
     pub(crate) deletions_kept_from: Offset,
-    /// Ordered by base offset, up to the plan's end.
+    /// The segments below the plan's end offset, ordered by base offset.
     pub(crate) sources: Vec<SourceSegment>,
     /// Aborted transactions that began below the plan's end and ended after it.
     pub(crate) aborted_later: Vec<AbortedTransaction>,
@@ -78,11 +78,12 @@ pub struct Compaction {
     pub(crate) groups: Vec<Range<usize>>,
     pub(crate) transactions: CleanedTransactions,
     pub(crate) stats: CompactionStats,
-    /// Why a segment was skipped. The pass ends with this error, after the other segments.
+    /// Set if a segment was skipped for lack of disk space. The pass returns this error after compacting the other
+    /// segments.
     pub(crate) postponed: Option<StorageError>,
 }
 
-/// What compaction keeps of a group.
+/// The result of compacting a group of segments.
 #[derive(Debug, Clone, Copy)]
 struct Kept {
     bytes: u64,
@@ -95,15 +96,15 @@ impl Compaction {
         &self.plan
     }
 
-    /// Keeps tombstones and transaction markers from `offset` on beyond `delete.retention.ms`,
+    /// Retains tombstones and transaction markers at or after `offset` even if `delete.retention.ms` has passed,
     /// because another replica may still need them.
     #[must_use]
     pub fn keeping_deletions_from(self, offset: Offset) -> Compaction {
         Compaction { deletions_kept_from: offset, ..self }
     }
 
-    /// The offset up to which the log is compacted once all groups are swapped in. Lower than the
-    /// plan's end if the keys did not fit into memory.
+    /// Returns the offset up to which the log is compacted once all groups are swapped in. Lower than the plan's end if
+    /// the keys did not fit into memory.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -163,15 +164,14 @@ impl Compaction {
         Ok(CleanedTransactions::new(aborted))
     }
 
-    /// Compacts the next group of segments; `None` when all are done. Skips a segment that would
-    /// not change.
+    /// Compacts the next group of segments. Returns `None` when all are done. Skips a segment that would not change.
     ///
     /// If the disk is nearly full, segments are compacted one by one, and only those whose result fits.
     /// Compacting these segments frees space for the others, which the next pass compacts.
     pub fn next_group(&mut self, throttler: &dyn Throttler) -> Result<Option<CleanedGroup>, CompactionError> {
         while let Some(group) = self.groups.pop() {
             let directory = &self.storage.directory;
-            // A file system that does not report its free space fails the write instead.
+            // If the free space is unknown, assume that there is enough. A full disk then fails the write.
             let free = self.storage.fs.space(directory).map_or(u64::MAX, |space| space.free);
             let usable = free - free / FREE_SPACE_RESERVE_DIVISOR;
             if self.size_of(group.clone()) > usable {
@@ -206,7 +206,7 @@ impl Compaction {
         self.postponed.take().map_or(Ok(None), |error| Err(error.into()))
     }
 
-    /// The size of these segments with their indexes.
+    /// Returns the size of these segments with their indexes.
     fn size_of(&self, segments: Range<usize>) -> u64 {
         self.sources[segments].iter().map(|source| source.facts.size + 2 * source.facts.index_bytes).sum()
     }
@@ -218,8 +218,8 @@ impl Compaction {
         self.stats.bytes_after += kept.bytes;
     }
 
-    /// Compacts a segment without writing, to learn whether the result differs and fits into `usable`
-    /// bytes. If not, the pass continues after the segment.
+    /// Does a dry run of compacting segment `i`. Returns true if the segment would change and the result fits into
+    /// `usable` bytes. Otherwise the pass skips the segment.
     fn is_worth_writing(&mut self, i: usize, usable: u64, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
         let before = self.transactions.clone();
         let facts = self.sources[i].facts;
@@ -231,7 +231,7 @@ impl Compaction {
             self.transactions = before;
             return Ok(true);
         } else {
-            // The segment keeps old values, which would come back without their tombstones.
+            // The skipped segment still holds old values. Keep all later tombstones, or deleted keys would reappear.
             self.deletions_kept_from = self.deletions_kept_from.min(facts.base_offset);
             let reason = format!("the result needs {needed} bytes, and {usable} are available");
             let path = Segment::log_path(&self.storage, facts.base_offset);
@@ -319,7 +319,7 @@ fn walk_batches(
     let path = Segment::log_path(storage, base_offset);
     let file = storage.fs.open(&path, OpenMode::Read).context("open", &path).map_err(CompactionError::reading)?;
     let mut scanner = BatchScanner::new(&*file, &path, 0, size, block_bytes);
-    // The ends of the last two batches. Of two batches that overlap, either may be the corrupt one.
+    // Track the end offsets of the last two batches, because if two batches overlap, either one may be corrupt.
     let mut previous = base_offset;
     let mut offset = base_offset;
     loop {

@@ -23,8 +23,8 @@ pub(crate) struct SegmentFacts {
 pub struct CompactionPlan {
     /// Everything below this offset is compacted already.
     pub first_dirty: Offset,
-    /// Nothing from this offset on is touched: the active segment, records that are not committed,
-    /// not checkpointed as flushed or in an open transaction, and those younger than
+    /// The exclusive end of the range to compact. The range excludes the active segment, and records that are
+    /// uncommitted, above the checkpointed recovery point, in an open transaction or younger than
     /// `min.compaction.lag.ms`.
     pub upto: Offset,
     pub clean_bytes: u64,
@@ -35,9 +35,8 @@ pub struct CompactionPlan {
 }
 
 impl CompactionPlan {
-    /// Plans a compaction of `sealed`, which are all segments but the active one. `cleaned_upto` is
-    /// the end of the last compaction, and nothing from `limit` on is touched. `None` if there is
-    /// nothing to compact.
+    /// Plans a compaction of `sealed`, which are all segments but the active one. `cleaned_upto` is the end of the last
+    /// compaction, and nothing from `limit` on is touched. Returns `None` if there is nothing to compact.
     pub(crate) fn new(
         sealed: &[SegmentFacts],
         cleaned_upto: Offset,
@@ -46,7 +45,7 @@ impl CompactionPlan {
         now: WallTime,
     ) -> Option<CompactionPlan> {
         let (start, end) = (sealed.first()?.base_offset, sealed.last()?.next_base);
-        // A checkpoint outside the log was written for another log.
+        // A checkpointed offset outside the log's range is stale, so treat the whole log as dirty.
         let first_dirty = if (start..=end).contains(&cleaned_upto) { cleaned_upto } else { start };
         let is_dirty = |segment: &&SegmentFacts| segment.next_base > first_dirty;
         let too_young = |segment: &SegmentFacts| {
@@ -69,12 +68,12 @@ impl CompactionPlan {
         })
     }
 
-    /// The share of the compactable bytes that is not compacted yet, 0 to 1.
+    /// Returns the share of the compactable bytes that is not compacted yet, 0 to 1.
     pub fn dirty_ratio(&self) -> f64 {
         self.dirty_bytes as f64 / (self.clean_bytes + self.dirty_bytes).max(1) as f64
     }
 
-    /// Whether the topic's settings call for this compaction now.
+    /// Returns whether the topic's settings call for this compaction now.
     pub(crate) fn is_due(&self, config: &LogConfig) -> bool {
         self.dirty_bytes > 0 && (self.is_overdue || self.dirty_ratio() > config.min_cleanable_dirty_ratio)
     }

@@ -21,7 +21,7 @@ pub(crate) struct RetentionRules<'a> {
     pub(crate) now: WallTime,
 }
 
-/// What the preceding batches say about a batch.
+/// Facts about a batch that depend on the surrounding batches.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct BatchContext {
     /// Whether the batch is data of an aborted transaction, or a marker whose transaction has no data left.
@@ -95,8 +95,8 @@ impl RetentionRules<'_> {
         is_newest && (record.value.is_some() || !past_horizon)
     }
 
-    /// Whether the batch holds the last sequence numbers or the epoch of a producer that the log
-    /// still remembers.
+    /// Returns whether the batch holds the last sequence numbers or the epoch of a producer that the log still
+    /// remembers.
     fn keeps_header(&self, batch: &RecordBatch) -> bool {
         let header = batch.header();
         let Some(last) = self.last_batches.get(&header.producer_id) else { return false };

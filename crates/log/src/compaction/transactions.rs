@@ -19,7 +19,7 @@ pub(crate) struct CleanedTransactions {
 #[derive(Debug, Clone)]
 struct OngoingAbortedTransaction {
     transaction: AbortedTransaction,
-    /// Whether the log still has a batch of the transaction.
+    /// Whether the log still contains a data batch of this transaction.
     has_data: bool,
 }
 

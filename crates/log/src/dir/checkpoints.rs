@@ -37,7 +37,7 @@ fn format_offsets(mut lines: Vec<String>) -> String {
     format_checkpoint(lines.into_iter())
 }
 
-/// The lines of a file, checked against the checksum if there is one.
+/// Returns the lines of a file, checked against the checksum if there is one.
 fn checked_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
     let mut lines = checkpoint_lines(path, bytes)?;
     let malformed = |reason: &str| LogError::MalformedFile { path: path.to_owned(), reason: reason.to_owned() };
@@ -61,13 +61,13 @@ fn parse_offsets(path: &Path, bytes: &[u8]) -> Result<BTreeMap<TopicPartition, O
     checked_lines(path, bytes)?.into_iter().map(|line| entry(line).ok_or_else(|| invalid(line))).collect()
 }
 
-/// Reading a missing or corrupt file returns an empty map, because the logs have all that is needed
-/// to write it again. Writing replaces the whole file durably.
+/// Access to the checkpoint files. A missing or corrupt file reads as an empty map, because it can be rebuilt from the
+/// logs. A write replaces the whole file durably.
 impl LogDirectory {
-    /// Whether all checkpoint files exist and are intact.
+    /// Returns whether all checkpoint files exist and are intact.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn has_intact_checkpoints(&self) -> Result<bool, DirectoryError> {
         for path in ALL.map(|name| self.path.join(name)) {
             if self.read_checkpoint(&path)?.is_none_or(|bytes| parse_offsets(&path, &bytes).is_err()) {
@@ -77,10 +77,10 @@ impl LogDirectory {
         Ok(true)
     }
 
-    /// The recovery point of each log: everything below it was flushed.
+    /// Returns the recovery point of each log: everything below it was flushed.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_recovery_points(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(RECOVERY_POINTS)
     }
@@ -91,10 +91,10 @@ impl LogDirectory {
         self.write_offsets(RECOVERY_POINTS, offsets)
     }
 
-    /// The high watermark of each partition, as last checkpointed.
+    /// Returns the high watermark of each partition, as last checkpointed.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_high_watermarks(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(HIGH_WATERMARKS)
     }
@@ -103,10 +103,10 @@ impl LogDirectory {
         self.write_offsets(HIGH_WATERMARKS, offsets)
     }
 
-    /// The start offset of each log that does not start at its first segment's base offset.
+    /// Returns the start offset of each log that does not start at its first segment's base offset.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_log_start_offsets(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(LOG_START_OFFSETS)
     }
@@ -115,7 +115,7 @@ impl LogDirectory {
         self.write_offsets(LOG_START_OFFSETS, offsets)
     }
 
-    /// The offset up to which each log is compacted.
+    /// Returns the offset up to which each log is compacted.
     pub fn read_compacted_offsets(&self) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         self.read_offsets(COMPACTED_OFFSETS)
     }
@@ -134,7 +134,7 @@ impl LogDirectory {
         for name in ALL {
             let path = self.path.join(name);
             let Some(bytes) = self.read_checkpoint(&path)? else { continue };
-            // No entry of a corrupt file is ever used.
+            // A corrupt file can be skipped, because its entries are never used.
             let Ok(mut lines) = checked_lines(&path, &bytes) else { continue };
             let count = lines.len();
             lines.retain(|line| line.rsplit_once(' ').is_none_or(|(name, _)| !names.contains(name)));
@@ -149,7 +149,8 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// An empty file counts as missing: Kafka creates the files long before it first writes them.
+    /// Reads a checkpoint file. Returns `None` if it is missing or empty, because Kafka creates these files long before
+    /// it first writes them.
     fn read_checkpoint(&self, path: &Path) -> Result<Option<Vec<u8>>, DirectoryError> {
         Ok(read_small(&*self.fs, path)?.filter(|bytes| !bytes.is_empty()))
     }

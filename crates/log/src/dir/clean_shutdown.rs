@@ -14,8 +14,8 @@ pub struct CleanShutdown {
 }
 
 impl LogDirectory {
-    /// Reads the marker and removes it durably. Call it before writing to any log: from then on
-    /// only [`LogDirectory::mark_clean_shutdown`] marks the directory clean again.
+    /// Reads the clean shutdown marker and removes it durably. Call it before writing to any log: from then on only
+    /// [`LogDirectory::mark_clean_shutdown`] marks the directory clean again.
     pub fn take_clean_shutdown(&self) -> Result<Option<CleanShutdown>, DirectoryError> {
         let path = self.path.join(NAME);
         let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(None) };

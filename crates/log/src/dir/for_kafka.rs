@@ -20,7 +20,7 @@ use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 /// The subdirectory for stray replicas. Kafka fails at startup on a subdirectory whose name it cannot
 /// parse, and loads every other subdirectory except those of its metadata topic.
 const STRAYS: &str = "__cluster_metadata-1.strays-future";
-/// How many logs are synced together. Each has a file open meanwhile.
+/// The number of logs that are synced together. Each log keeps a file open until the sync completes.
 const LOGS_PER_SYNC: usize = 64;
 /// No log is written or served here, so no decision depends on the time.
 const NOW: WallTime = WallTime(0);
@@ -30,7 +30,7 @@ impl LogDirectory {
     /// identity in `meta.properties` and the metadata log stay as they are.
     ///
     /// # Errors
-    /// Storage, or a corrupt journal. The call can be repeated.
+    /// An I/O error, or a corrupt journal. The call can be repeated.
     pub fn prepare_for_kafka(&self) -> Result<(), DirectoryError> {
         self.replay_journal(&self.partitions()?)?;
         self.clear_replicas_without_id()?;
@@ -103,7 +103,7 @@ impl LogDirectory {
             false if self.sync_volume() => PreviousShutdown::UncleanSynced,
             false => PreviousShutdown::Unclean,
         };
-        // The topics' own limits are unknown here, and no producer may be forgotten.
+        // The configured producer limits are unknown here, so disable the limit to preserve all producer state.
         let config = Arc::new(LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() });
         let mut recovery_points = self.read_recovery_points()?;
         let mut log_starts = self.read_log_start_offsets()?;

@@ -1,4 +1,5 @@
-//! The file with the generation of a log directory.
+//! Stores a log directory's generation, an increasing number used to detect that the directory was restored from an
+//! older copy.
 
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::{read_small, write_atomically};
@@ -6,11 +7,11 @@ use crate::atomic_file::{read_small, write_atomically};
 const NAME: &str = "raftsman-generation";
 
 impl LogDirectory {
-    /// The stored generation. It is 0 if the file is missing or corrupt, so that the directory
-    /// never appears newer than it is.
+    /// Returns the stored generation. It is 0 if the file is missing or corrupt, so that the directory never appears
+    /// newer than it is.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_generation(&self) -> Result<u64, DirectoryError> {
         let path = self.path.join(NAME);
         let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(0) };
@@ -23,7 +24,7 @@ impl LogDirectory {
     /// Stores the generation durably.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn write_generation(&self, generation: u64) -> Result<(), DirectoryError> {
         Ok(write_atomically(&*self.fs, &self.path.join(NAME), format!("{generation}\n").as_bytes())?)
     }

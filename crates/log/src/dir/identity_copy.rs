@@ -1,7 +1,7 @@
 //! A copy of `meta.properties` with a checksum. It reveals corruption that leaves the file readable,
 //! and gives the operator the content to restore.
 //!
-//! The file is never restored automatically, because operators also edit and remove it on purpose.
+//! `meta.properties` is never restored automatically, because operators also edit and remove it on purpose.
 
 use std::path::Path;
 
@@ -21,8 +21,8 @@ fn checksum_of(text: &str) -> String {
     format!("{:08x}", crc32c(text.as_bytes()))
 }
 
-/// Whether an id is lost, truncated or extended, or has changed in one character. A deliberate change
-/// replaces the whole id.
+/// Returns whether `found` looks like a corrupt form of the id `original`: missing, truncated, extended or different in
+/// one character. A deliberate change would replace the whole id.
 fn is_corrupted(original: Option<String>, found: Option<String>) -> bool {
     match (original, found) {
         (Some(original), Some(found)) => {
@@ -40,7 +40,7 @@ impl MetaProperties {
     /// Updates the copy of `meta.properties` without an fsync, because a torn copy is simply written again.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn write_copy(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
         let path = directory.join(NAME);
         let text = self.to_text();
@@ -51,7 +51,7 @@ impl MetaProperties {
         write_renamed(fs, &path, &content, false)
     }
 
-    /// Whether these properties look like a corrupt version of `original`.
+    /// Returns whether these properties look like a corrupt version of `original`.
     pub fn is_corruption_of(&self, original: &MetaProperties) -> bool {
         let directory_id = |it: &MetaProperties| it.directory_id.map(|id| id.to_string());
         // A directory that was formatted again has a new id, and may have no cluster id yet.
@@ -62,10 +62,10 @@ impl MetaProperties {
 }
 
 impl LogDirectory {
-    /// The copy of `meta.properties`; `None` if it is missing or corrupt.
+    /// Returns the copy of `meta.properties`. Returns `None` if it is missing or corrupt.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_identity_copy(&self) -> Result<Option<MetaProperties>, DirectoryError> {
         let bytes = read_small(&*self.fs, &self.path.join(NAME))?.unwrap_or_default();
         let content = String::from_utf8_lossy(&bytes);
@@ -73,10 +73,10 @@ impl LogDirectory {
         Ok(intact.and_then(|(_, text)| parse(text).ok()))
     }
 
-    /// The shell command that writes these properties to `meta.properties`.
+    /// Returns the shell command that writes these properties to `meta.properties`.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn command_to_restore(&self, properties: &MetaProperties) -> Result<String, DirectoryError> {
         let text = with_mark(&properties.to_text(), Journal::exists_in(&*self.fs, &self.path)?);
         let lines: Vec<String> = text.lines().map(quoted).collect();

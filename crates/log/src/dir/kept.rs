@@ -1,4 +1,4 @@
-//! Replicas of deleted topics that can be undeleted.
+//! Kept replicas: replicas of deleted topics that stay on disk so that the topic can be undeleted.
 //!
 //! The directory name of a kept replica holds its checkpointed offsets, so keeping a replica takes one
 //! rename and works on a full disk. The name has the form of a deleted replica's, so Kafka and earlier
@@ -31,7 +31,7 @@ impl KeptPartition {
         format!("{PREFIX}{id:032x}-{}.{}_{start}_{high_watermark}_{end}{DELETE_SUFFIX}", at.partition, deleted_at.0)
     }
 
-    /// Parses a directory name. `None` if the directory is not a kept replica.
+    /// Parses a directory name. Returns `None` if the directory is not a kept replica.
     pub fn of_path(path: &Path) -> Option<KeptPartition> {
         let name = path.file_name()?.to_str()?.strip_prefix(PREFIX)?.strip_suffix(DELETE_SUFFIX)?;
         let (partition, numbers) = name.split_once('.')?;
@@ -98,8 +98,9 @@ impl LogDirectory {
         Ok(retired)
     }
 
-    /// Removes all deleted partitions immediately, except for the kept ones, whose paths it returns.
-    /// Only current metadata can tell whether their topics have been undeleted.
+    /// Removes the directories of all deleted partitions immediately, except those kept for an undelete, and returns
+    /// the kept paths. Those must stay, because only current metadata can tell whether their topics have been
+    /// undeleted.
     pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let (kept, retired): (Vec<_>, Vec<_>) =
             self.retired_partitions()?.into_iter().partition(|path| KeptPartition::of_path(path).is_some());

@@ -8,7 +8,7 @@ use crate::error::LogError;
 use crate::fs::FileSystem;
 use crate::meta_file::{NAME, without_mark, write_identity};
 
-/// A key of our own in Kafka's file. Kafka preserves keys that it does not know.
+/// A Raftsman-specific key in `meta.properties`. Kafka preserves keys that it does not know.
 const JOINED: &str = "raftsman.joined";
 
 /// The direction of a directory's handover between Kafka and Raftsman. It is stored as a `version` that Kafka
@@ -39,18 +39,17 @@ pub struct MetaProperties {
     pub node_id: BrokerId,
     /// The directory's own id (KIP-858). Files of older Kafka versions have none.
     pub directory_id: Option<DirectoryId>,
-    /// Whether the node has been a member of that cluster (`raftsman.joined`). `cluster.id` alone
-    /// does not tell: formatting a directory sets it, too.
+    /// Whether the node has been a member of the cluster `cluster_id` (`raftsman.joined`). `cluster.id` alone does not
+    /// tell: formatting a directory sets it, too.
     pub has_joined: bool,
     pub handover: Option<Handover>,
 }
 
 impl MetaProperties {
-    /// Reads the file of a directory; `None` if the directory is not formatted.
+    /// Reads a directory's `meta.properties`. Returns `None` if the directory is not formatted.
     ///
     /// # Errors
-    /// Storage errors, or a file that neither Kafka nor this program writes: truncated, overwritten
-    /// or of an unknown version.
+    /// An I/O error, or the file is truncated, overwritten or of an unknown version.
     pub fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<MetaProperties>, DirectoryError> {
         let path = directory.join(NAME);
         let Some(bytes) = read_small(fs, &path)? else { return Ok(None) };
@@ -58,8 +57,8 @@ impl MetaProperties {
         read.map(Some).map_err(|reason| LogError::MalformedFile { path, reason }.into())
     }
 
-    /// Writes the file durably and atomically. The process must hold the directory's lock, though
-    /// the caller need not have the [`LogDirectory`] at hand.
+    /// Writes `meta.properties` durably and atomically. This process must hold the directory's lock, that is, have it
+    /// open as a [`LogDirectory`].
     pub fn write(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), DirectoryError> {
         Ok(write_identity(fs, directory, &self.to_text())?)
     }
@@ -82,15 +81,15 @@ impl MetaProperties {
         text
     }
 
-    /// Whether neither cluster nor directory id is known. Only a file of version 0 may lack both,
-    /// so it is written as version 0 again.
+    /// Returns whether both the cluster id and the directory id are unknown. Such properties are written as version 0,
+    /// the only version that may lack both.
     fn has_no_ids(&self) -> bool {
         self.cluster_id.is_none() && self.directory_id.is_none() && self.handover.is_none()
     }
 }
 
 impl LogDirectory {
-    /// Reads the directory's `meta.properties`; `None` if it is not formatted.
+    /// Reads the directory's `meta.properties`. Returns `None` if it is not formatted.
     ///
     /// # Errors
     /// As [`MetaProperties::read`].

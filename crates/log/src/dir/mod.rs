@@ -49,18 +49,18 @@ pub enum DirectoryError {
          raftsman-journal-*: {source}"
     )]
     NoSpaceForJournal { bytes: u64, source: StorageError },
-    /// A file in the directory is invalid, or storage failed.
+    /// A file in the directory is invalid, or an I/O operation failed.
     #[error(transparent)]
     Log(#[from] LogError),
 }
 
 impl DirectoryError {
-    /// Whether the disk is full. The operation can be retried.
+    /// Returns whether the disk is full. The operation can be retried.
     pub fn is_out_of_space(&self) -> bool {
         matches!(self, DirectoryError::Log(error) if error.is_out_of_space())
     }
 
-    /// Whether too many files are open. The operation can be retried.
+    /// Returns whether too many files are open. The operation can be retried.
     pub fn is_out_of_files(&self) -> bool {
         matches!(self, DirectoryError::Log(error) if error.is_out_of_files())
     }
@@ -79,7 +79,8 @@ pub struct LogDirectory {
     path: PathBuf,
     /// Serializes read-modify-write cycles on the checkpoint files.
     checkpoints: Mutex<()>,
-    /// A handle for each thread that syncs the volume, because a handle reports a failure only once.
+    /// One volume handle for each of the threads that may sync concurrently. They cannot share a handle, because it
+    /// reports a failure to only one caller.
     volumes: [Mutex<Arc<dyn Volume>>; 2],
     has_volume_failed: AtomicBool,
     sync_parallelism: usize,
@@ -93,7 +94,7 @@ impl LogDirectory {
     /// Opens a directory, creating it if necessary, and takes its `.lock`.
     ///
     /// # Errors
-    /// `InUse`, or storage.
+    /// `InUse`, or an I/O error.
     pub fn open(fs: Arc<dyn FileSystem>, path: impl Into<PathBuf>) -> Result<LogDirectory, DirectoryError> {
         let path = path.into();
         if !fs.exists(&path).context("check", &path)? {
@@ -131,7 +132,7 @@ impl LogDirectory {
         &self.path
     }
 
-    /// Whether `meta.properties` exists. It disappears when the disk is unmounted or the directory is removed.
+    /// Returns whether `meta.properties` exists. It disappears when the disk is unmounted or the directory is removed.
     ///
     /// # Errors
     /// The directory cannot be read.
@@ -139,7 +140,7 @@ impl LogDirectory {
         self.fs.exists(&self.path.join(crate::meta_file::NAME))
     }
 
-    /// Whether names that differ only in case refer to the same file, as they do by default on macOS.
+    /// Returns whether names that differ only in case refer to the same file, as they do by default on macOS.
     pub fn is_case_insensitive(&self) -> bool {
         self.is_case_insensitive
     }
@@ -152,7 +153,7 @@ impl LogDirectory {
         &self.fs
     }
 
-    /// Whether a replica's directory has a segment that is not empty.
+    /// Returns whether a replica's directory has a segment that is not empty.
     pub fn has_records(&self, replica: &Path) -> Result<bool, DirectoryError> {
         for entry in self.fs.list(replica).context("list", replica)? {
             if entry.name.ends_with(".log") {

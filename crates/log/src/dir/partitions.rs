@@ -27,13 +27,13 @@ pub struct PartitionDirectory {
 }
 
 impl LogDirectory {
-    /// The partitions in the directory, ordered by name, without the metadata log of the
-    /// controllers.
+    /// Returns the partitions in the directory, ordered by name, without the metadata log of the controllers.
     pub fn partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
         self.partitions_named(partition_of)
     }
 
-    /// The future replicas, ordered by name: copies of partitions that were moving here from another log directory.
+    /// Returns the future replicas, ordered by name: copies of partitions that were moving here from another log
+    /// directory.
     pub fn future_partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
         self.partitions_named(|entry| future_of(&entry.name).filter(|_| entry.may_be_directory()))
     }
@@ -56,13 +56,13 @@ impl LogDirectory {
         Ok(partitions)
     }
 
-    /// The name of some partition's directory, if there is one.
+    /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions.
     pub fn any_partition(&self) -> Result<Option<String>, DirectoryError> {
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
         Ok(entries.into_iter().find(|entry| partition_of(entry).is_some()).map(|entry| entry.name))
     }
 
-    /// The path of a partition's directory, whether it exists or not.
+    /// Returns the path of a partition's directory, whether it exists or not.
     pub fn partition_path(&self, topic: &str, partition: i32) -> PathBuf {
         self.path.join(format!("{topic}-{partition}"))
     }
@@ -71,7 +71,7 @@ impl LogDirectory {
     /// whose name differs only in case.
     ///
     /// # Errors
-    /// `CaseConflict`, or storage.
+    /// `CaseConflict`, or an I/O error.
     pub fn check_case(&self, path: &Path) -> Result<(), LogError> {
         if !self.is_case_insensitive || !self.fs.exists(path).context("check", path)? {
             return Ok(());
@@ -84,8 +84,8 @@ impl LogDirectory {
         }
     }
 
-    /// A path for a copy of a partition that is in another log directory:
-    /// `<topic>-<partition>.<id>-future`. `None` if that name is too long for a file system.
+    /// Returns an unused path for a future replica, `<topic>-<partition>.<id>-future`, or `None` if that name is too
+    /// long for a file system.
     pub fn future_path(&self, topic: &str, partition: i32, id: TopicId) -> Result<Option<PathBuf>, DirectoryError> {
         let name = format!("{topic}-{partition}");
         if name.len() + ending(0, FUTURE_SUFFIX).len() > MAX_NAME_BYTES {
@@ -103,7 +103,7 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Syncs the names of everything in the log directory.
+    /// Syncs the log directory itself, which makes the creation, renaming and removal of its entries durable.
     pub fn sync_names(&self) -> Result<(), DirectoryError> {
         Ok(self.fs.sync_directory(&self.path).sync_context(&self.path)?)
     }
@@ -143,8 +143,8 @@ impl LogDirectory {
 
     pub(super) fn forget_offsets_if_there_is_space(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         match self.forget_offsets(partitions) {
-            // The next checkpoint omits these partitions. Until then, a new log's `recovery-point-cap`
-            // overrides the stale entries.
+            // The stale entries can stay on a full disk, because the next checkpoint drops them. Until then, a new log
+            // with the same name overrides them with its `recovery-point-cap` file.
             Err(error) if error.is_out_of_space() => {
                 tracing::debug!("cannot remove the checkpointed offsets of partitions yet: {error}")
             }
@@ -153,8 +153,8 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// A path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id, but the id
-    /// only has to differ from those of existing directories.
+    /// Returns a path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id, but the id only
+    /// has to differ from those of existing directories.
     pub(super) fn free_path(&self, name: &str, topic_id: TopicId, suffix: &str) -> Result<PathBuf, DirectoryError> {
         let mut unique = u128::from_be_bytes(topic_id.0.0);
         loop {
@@ -168,7 +168,8 @@ impl LogDirectory {
         }
     }
 
-    /// The directories of deleted partitions that still have to be removed, and of kept ones.
+    /// Returns the directories of deleted partitions that still have to be removed, including those kept for an
+    /// undelete.
     pub fn retired_partitions(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
         let retired =
@@ -176,9 +177,9 @@ impl LogDirectory {
         Ok(retired.map(|entry| self.path.join(entry.name)).collect())
     }
 
-    /// Removes up to `max_files` files of a deleted partition, and the directory together with the
-    /// last ones. Returns whether the directory is gone. The target of a symbolic link stays, with
-    /// every file that does not belong to the replica.
+    /// Removes up to `max_files` files of a deleted partition, and the directory together with the last ones. Returns
+    /// whether the directory is gone. If the directory is a symbolic link, the target directory and any unrelated files
+    /// in it are preserved.
     pub fn remove_retired(&self, retired: &Path, max_files: usize) -> Result<bool, DirectoryError> {
         let entries = match self.fs.list(retired) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(true),
@@ -200,18 +201,18 @@ impl LogDirectory {
     }
 }
 
-/// The partition that a directory belongs to. `None` for the metadata log of the controllers.
+/// Returns the partition that a directory belongs to. Returns `None` for the metadata log of the controllers.
 pub(super) fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
     let partition = parse_name(&entry.name)?;
     (entry.may_be_directory() && &*partition.topic != "__cluster_metadata").then_some(partition)
 }
 
-/// The end of a directory's name for a deleted, stray or future partition.
+/// Returns the end of a directory's name for a deleted, stray or future partition.
 fn ending(id: u128, suffix: &str) -> String {
     format!(".{id:032x}{suffix}")
 }
 
-/// The partition that `<topic>-<partition>.<id>-future` is a copy of. The topic may have dots itself.
+/// Returns the partition that `<topic>-<partition>.<id>-future` is a copy of. The topic may have dots itself.
 fn future_of(name: &str) -> Option<TopicPartition> {
     let (partition, id) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
     let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -13,7 +13,7 @@ const COPY: &str = "raftsman-metadata-position-copy";
 /// Reads the metadata position file, if the directory has one.
 ///
 /// # Errors
-/// Storage.
+/// An I/O error.
 pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     read_small(fs, &directory.join(POSITION_FILE))
 }
@@ -21,7 +21,7 @@ pub fn read_position_file(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
 /// Reads the backup copy, for use when the position file is corrupt. After a power cut the copy may be stale or torn.
 ///
 /// # Errors
-/// Storage.
+/// An I/O error.
 pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     read_small(fs, &directory.join(COPY))
 }
@@ -29,7 +29,7 @@ pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
 /// Replaces the position file atomically and durably. Also replaces its backup copy, without an fsync.
 ///
 /// # Errors
-/// Storage. The previous content stays.
+/// An I/O error. The previous content stays.
 pub fn write_position_file(fs: &dyn FileSystem, directory: &Path, content: &[u8]) -> Result<(), StorageError> {
     write_renamed(fs, &directory.join(COPY), content, false)?;
     write_atomically(fs, &directory.join(POSITION_FILE), content)

@@ -1,5 +1,5 @@
-//! Directories with records that a replica no longer has, kept for a while in case no other copy
-//! exists.
+//! Quarantine directories hold records that were removed from a replica. They are retained for a while in case no other
+//! copy exists.
 //!
 //! All metadata of a quarantined directory is in its name. The name ends like a stray replica's, so
 //! that Kafka and earlier releases neither open nor remove the directory.
@@ -18,9 +18,9 @@ const MAX_TOPIC_BYTES: usize = 150;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QuarantineKind {
-    /// A whole replica, which is copied again from its leader.
+    /// A whole corrupt replica, set aside so that the partition can be replicated again from the leader.
     Corrupt,
-    /// Committed batches that a new leader does not have.
+    /// Committed batches that were truncated because a new leader does not have them.
     Truncated,
     /// The corrupt bytes of records that an operator has skipped.
     Skipped,
@@ -73,7 +73,7 @@ impl LogDirectory {
         self.path.join(quarantined.name())
     }
 
-    /// Everything in quarantine, ordered by name.
+    /// Lists the quarantine directories, ordered by name.
     pub fn quarantined(&self) -> Result<Vec<Quarantined>, DirectoryError> {
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
         let directories = entries.iter().filter(|entry| entry.is_directory);

@@ -17,12 +17,11 @@ pub struct Replayed {
 }
 
 impl LogDirectory {
-    /// Writes what the journal of an earlier process holds into the segments of these replicas,
-    /// durably, and removes the journal. Call it before any log is opened. A replay that is
-    /// interrupted can be repeated.
+    /// Replays the previous run's journal into the segments of the replicas in `found`, syncs them and removes the
+    /// journal. Call this before opening any log. An interrupted replay can be repeated.
     ///
     /// # Errors
-    /// Storage, or a journal that is corrupt or out of date. The journal is kept then.
+    /// Fails on an I/O error or a corrupt or stale journal, and then keeps the journal.
     pub fn replay_journal(&self, found: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
         let mut replayed = Replayed::default();
         if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
@@ -57,8 +56,8 @@ impl LogDirectory {
         Ok(replayed)
     }
 
-    /// Saves the entries that may belong to a replica whose directory has disappeared. A replica that
-    /// the broker has deleted or moved is no longer in the checkpoint file.
+    /// Saves unmatched journal entries to separate files if they may belong to a replica whose directory was lost. A
+    /// lost replica is still listed in the recovery point checkpoint, unlike one that the broker deleted or moved.
     fn save_unmatched(
         &self,
         content: &JournalContent,
@@ -92,7 +91,8 @@ impl LogDirectory {
         };
         let bytes = write_all(1, false)?;
         if bytes > 0 && !self.sync_volume() {
-            // The entries are written again, because only a handle opened before a write is sure to report its failure.
+            // The volume could not be synced, so sync each file. This requires writing the entries again, because a
+            // write error is reliably reported only to a handle opened before the write.
             write_all(self.sync_parallelism, true)?;
         }
         Ok(bytes)

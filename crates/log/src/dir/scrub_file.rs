@@ -10,7 +10,7 @@ impl LogDirectory {
     /// Reads the scrubber's progress file, if the directory has one.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn read_scrub_file(&self) -> Result<Option<Vec<u8>>, StorageError> {
         read_small(&*self.fs, &self.path.join(NAME))
     }
@@ -18,7 +18,7 @@ impl LogDirectory {
     /// Replaces the scrubber's progress file atomically and durably.
     ///
     /// # Errors
-    /// Storage. The previous content stays.
+    /// An I/O error. The previous content stays.
     pub fn write_scrub_file(&self, content: &[u8]) -> Result<(), StorageError> {
         write_atomically(&*self.fs, &self.path.join(NAME), content)
     }

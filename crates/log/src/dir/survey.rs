@@ -25,19 +25,19 @@ pub struct SurveyedReplica {
     pub path: PathBuf,
     pub topic: String,
     pub partition: i32,
-    /// `None` if `partition.metadata` is missing or malformed.
+    /// The topic id, or `None` if `partition.metadata` is missing or malformed.
     pub topic_id: Option<TopicId>,
-    /// `None` if `leader-epoch-checkpoint` is missing, empty or malformed.
+    /// The latest leader epoch, or `None` if `leader-epoch-checkpoint` is missing, empty or malformed.
     pub last_epoch: Option<LeaderEpoch>,
 }
 
-/// Whether Kafka or Raftsman holds the lock of a log directory.
+/// Returns whether Kafka or Raftsman holds the lock of a log directory.
 pub fn is_in_use(directory: &Path) -> io::Result<bool> {
     let path = directory.join(LOCK_NAME);
     Ok(is_locked(&path).context("check the lock on", &path)?)
 }
 
-/// The replicas in a log directory, ordered by name, without deleted, stray and future ones.
+/// Returns the replicas in a log directory, ordered by name, without deleted, stray and future ones.
 pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
     let fs = RealFs::new();
     let mut replicas = Vec::new();
@@ -56,7 +56,7 @@ pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
     Ok(replicas)
 }
 
-/// What the conversion of messages from before Kafka 0.11 would do to some replicas.
+/// The result of a dry run that converts replicas' legacy messages (from before Kafka 0.11).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConversionForecast {
     /// The size of the segments that begin with a legacy message.
@@ -68,7 +68,8 @@ pub struct ConversionForecast {
 }
 
 impl ConversionForecast {
-    /// Converts a replica's old messages in memory. Of other segments it reads only the first header.
+    /// Adds a replica to the forecast by converting its legacy messages in memory. A segment that does not begin with a
+    /// legacy message is skipped.
     pub fn add(&mut self, replica: &Path) -> io::Result<()> {
         // Only the last segment may end in a torn message.
         let mut bad_end = None;
@@ -97,7 +98,7 @@ impl ConversionForecast {
         })
     }
 
-    /// The free disk space that the conversion needs. A segment is on the disk twice while it is converted.
+    /// Returns the free disk space that the conversion needs. A segment is on the disk twice while it is converted.
     pub fn needed_bytes(&self) -> u64 {
         if self.bytes == 0 { 0 } else { self.growth + self.largest_segment + CONVERSION_RESERVE_BYTES }
     }
@@ -107,7 +108,7 @@ impl ConversionForecast {
 /// control records. A segment ends at its first incomplete or corrupt batch.
 ///
 /// # Errors
-/// `InvalidData` for a batch with a valid CRC whose records cannot be read, or storage.
+/// `InvalidData` for a batch with a valid CRC whose records cannot be read, or an I/O error.
 pub fn visit_records(replica: &Path, mut visit: impl FnMut(Option<&[u8]>, Option<&[u8]>)) -> io::Result<()> {
     visit_segments(replica, BLOCK_BYTES, |scanner, path, _| {
         let invalid =

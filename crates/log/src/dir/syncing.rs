@@ -9,14 +9,14 @@ use super::LogDirectory;
 use crate::flush::FlushTicket;
 
 /// Up to this many dirty logs are synced file by file, because a sync of the whole volume also waits for the writes of
-/// other programs. With more logs a volume sync is faster nevertheless (figures in `docs/performance.md`).
+/// other programs. With more logs, one volume sync is faster despite that wait (figures in `docs/performance.md`).
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
-    /// Makes everything ever written to the directory durable, including what a process that has
-    /// ended left behind. Returns false if the file system does not support that or has ever reported
-    /// an error; each log then has to sync its own files. Linux reports a failed write-back once for
-    /// the whole volume, and it may concern any file, also one that is flushed much later.
+    /// Syncs the whole volume, which makes all writes to the directory durable, including those of earlier processes.
+    /// Returns false if volume syncs are unsupported or have ever failed; each log must then sync its own files. One
+    /// failure disables volume syncs for good, because Linux reports a failed write-back only once per volume, and the
+    /// affected file may be flushed much later.
     pub fn sync_volume(&self) -> bool {
         let [first, second] = &self.volumes;
         let volume = first.try_lock().unwrap_or_else(|_| second.lock().unwrap_or_else(PoisonError::into_inner));
@@ -58,8 +58,8 @@ impl LogDirectory {
         tickets.iter().try_for_each(|ticket| ticket.sync())
     }
 
-    /// Syncs the volume once for all tickets, or else each log's files. The files were opened before
-    /// the writes, so their own handles report every write-back that failed.
+    /// Syncs all tickets with one volume sync, and falls back to syncing each log's files. The fallback misses no
+    /// write-back error, because the file handles were opened before the writes.
     fn sync_together(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         let written: Vec<&FlushTicket> = tickets.iter().copied().filter(|ticket| ticket.write_out()).collect();
         if written.is_empty() {

@@ -8,9 +8,9 @@ use rustix::io::Errno;
 /// A write that asks the kernel not to keep the data in its page cache.
 type FlaggedWrite = dyn Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync;
 
-/// Writes the files of one log directory without filling the page cache, if kernel and file system
-/// support `RWF_DONTCACHE`. After the first rejection the flag is not used in this directory again.
-/// Other directories may be on another file system and find out for themselves.
+/// Writes the files of one log directory without filling the page cache, if kernel and file system support
+/// `RWF_DONTCACHE`. After the first rejection the flag is not used in this directory again. Support is detected per
+/// directory, because directories may be on different file systems.
 pub(super) struct DontCache {
     works: AtomicBool,
     write: Box<FlaggedWrite>,
@@ -29,12 +29,13 @@ impl DontCache {
         DontCache { works: AtomicBool::new(true), write: Box::new(write) }
     }
 
-    /// Whether the flag is usable: it has not been rejected so far.
+    /// Returns whether the flag is usable: it has not been rejected so far.
     pub(super) fn works(&self) -> bool {
         self.works.load(Ordering::Relaxed)
     }
 
-    /// Writes some of the bytes. `None` if the caller has to write without the flag.
+    /// Writes with `RWF_DONTCACHE` and returns the number of bytes written. Returns `None` if the flag is unsupported;
+    /// the caller must then do an ordinary write.
     pub(super) fn write_some(&self, file: &fs::File, slices: &[IoSlice<'_>], offset: u64) -> Option<io::Result<usize>> {
         if !self.works() {
             return None;

@@ -6,21 +6,21 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
-/// How often a waiting caller checks whether the disk was abandoned.
+/// How often a waiting caller checks whether the disk was given up as hung ([`IoThreads::abandon`]).
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_IDLE_THREADS: usize = 16;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Runs the system calls for one disk, so that a hung call blocks its caller only until the disk is
-/// abandoned. Every waiting caller has a thread of its own, so calls never queue.
+/// Runs one disk's system calls on helper threads, so that [`IoThreads::abandon`] can unblock the callers if the disk
+/// hangs. Each waiting caller gets its own helper thread, so calls never queue.
 #[derive(Debug, Default)]
 pub struct IoThreads {
     is_enabled: AtomicBool,
     is_abandoned: AtomicBool,
     idle: Mutex<Vec<Sender<Job>>>,
-    /// How long each caller has waited. Counted in check intervals, so that a pause of the whole
-    /// process adds at most one.
+    /// How long each caller has waited. The time is counted in steps of `CHECK_INTERVAL`, so a pause of the whole
+    /// process adds at most one step.
     waits: Mutex<HashMap<ThreadId, Duration>>,
 }
 
@@ -54,7 +54,8 @@ impl IoThreads {
         self.is_abandoned.store(true, Ordering::Release);
     }
 
-    /// The longest current wait for a call that a working disk completes quickly.
+    /// Returns the longest time that a pending call has waited, counting only calls that a healthy disk completes
+    /// quickly.
     pub fn longest_wait(&self) -> Duration {
         lock(&self.waits).values().max().copied().unwrap_or_default()
     }
@@ -83,7 +84,7 @@ impl IoThreads {
         let Some(worker) = self.take_thread() else { return call() };
         let ended = || io::Error::other("a disk I/O thread has ended");
         let (sender, outcomes) = sync_channel(1);
-        // Nobody receives the outcome of an abandoned call.
+        // The send fails if the caller has stopped waiting, which is harmless.
         worker.send(Box::new(move || drop(sender.send(call())))).map_err(|_| ended())?;
         let caller = thread::current().id();
         let outcome = loop {
@@ -106,7 +107,8 @@ impl IoThreads {
         outcome
     }
 
-    /// `None` if the caller has to run the call itself. A shortage of threads must not fail the disk.
+    /// Returns an idle or new I/O thread. Returns `None` if I/O threads are disabled or none can be spawned. The caller
+    /// then runs the call itself, so that a thread shortage is not treated as a disk failure.
     fn take_thread(&self) -> Option<Sender<Job>> {
         if !self.is_enabled.load(Ordering::Acquire) {
             return None;

@@ -11,11 +11,11 @@ use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Vol
 
 /// The alignment that [`OpenMode::Direct`] needs.
 const BLOCK_BYTES: usize = 4096;
-/// A working disk syncs a file of this size quickly.
+/// The largest file whose sync is expected to finish quickly on a healthy disk.
 const MAX_SMALL_FILE_BYTES: u64 = 1 << 20;
 
-/// A file system whose calls run on [`IoThreads`]. A broker with several log directories uses one for
-/// each, because its threads and locks serve all directories and must survive a hung disk.
+/// A file system whose calls run on [`IoThreads`]. A broker with several log directories uses one per directory,
+/// because the broker's threads and locks serve all directories and must survive a hung disk.
 #[derive(Debug)]
 pub struct IsolatedFs {
     inner: Arc<dyn FileSystem>,
@@ -142,7 +142,7 @@ impl IsolatedFile {
     }
 }
 
-/// An abandoned call outlives its caller, so it cannot borrow the caller's buffer.
+/// Reads and writes copy the caller's buffer, because a hung call may still be running after the caller has returned.
 impl File for IsolatedFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         if !self.is_direct.load(Ordering::Relaxed)

@@ -22,11 +22,11 @@ pub struct DanglingLink {
 }
 
 impl DanglingLink {
-    /// The dangling link that a path ends in or leads through.
+    /// Returns the dangling symbolic link at `path` or at one of its ancestors, if there is one.
     pub fn on(path: &Path) -> Option<DanglingLink> {
         let link = path.ancestors().take_while(|ancestor| !ancestor.exists()).last()?;
         let target = fs::read_link(link).ok()?;
-        // Another thread may have renamed a valid link to this name in between.
+        // Check again, because another thread may have renamed a valid link to this name since the first check.
         (!link.exists()).then(|| DanglingLink { link: link.to_owned(), target })
     }
 

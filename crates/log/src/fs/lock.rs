@@ -31,7 +31,7 @@ impl RealLock {
     }
 }
 
-/// Whether there is a record lock on a file. Takes none, and does not create the file.
+/// Returns whether there is a record lock on a file. This neither locks nor creates the file.
 pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
     let file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),

@@ -77,12 +77,11 @@ pub trait FileLock: Send + Sync + fmt::Debug {}
 /// A handle for syncing a whole file system. Open it before the writes it has to sync, because it
 /// reports only write-backs that fail after that.
 pub trait Volume: Send + Sync + fmt::Debug {
-    /// Makes all writes and name changes so far survive a power cut, including those of other
-    /// processes.
+    /// Makes all writes and directory changes so far survive a power cut, including those of other processes.
     ///
     /// # Errors
-    /// A failed write-back is reported once and may concern any file on the volume. `Unsupported`
-    /// if success would prove nothing.
+    /// A failed write-back is reported once and may concern any file on the volume. Returns `Unsupported` if a volume
+    /// sync does not guarantee durability on this system.
     fn sync(&self) -> io::Result<()>;
 
     /// How many files to sync in parallel if the volume cannot be synced as a whole.
@@ -108,10 +107,10 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// `NotFound` if it does not exist.
     fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>>;
 
-    /// Renames a directory, or a file, which may replace another one.
+    /// Renames a file or directory. A file replaces any existing file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
-    /// Gives a file a second name.
+    /// Creates a hard link to a file.
     ///
     /// # Errors
     /// `Unsupported` if the file system has no hard links.
@@ -125,21 +124,21 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// `NotFound` if it does not exist.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
 
-    /// Removes a directory and everything in it. Of a symbolic link, only the link is removed.
+    /// Removes a directory and everything in it. If `path` is a symbolic link, only the link is removed.
     fn remove_directory(&self, path: &Path) -> io::Result<()>;
 
     /// Makes the directory's entries (files created, renamed or removed) survive a power cut.
     fn sync_directory(&self, path: &Path) -> io::Result<()>;
 
-    /// Whether the name is taken, even if only by a dangling link.
+    /// Returns whether `path` exists. A dangling symbolic link counts as existing.
     fn exists(&self, path: &Path) -> io::Result<bool>;
 
-    /// When a file was last written.
+    /// Returns when a file was last written.
     fn modified(&self, path: &Path) -> io::Result<WallTime>;
 
     fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()>;
 
-    /// The capacity of the volume that a directory is on.
+    /// Returns the capacity of the volume that a directory is on.
     fn space(&self, path: &Path) -> io::Result<VolumeSpace>;
 
     /// Opens the volume that a directory is on.
@@ -151,18 +150,18 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// `WouldBlock` if the lock is held, by this process or another one.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>>;
 
-    /// The threads that run this file system's calls, if it is an [`IsolatedFs`].
+    /// Returns the threads that run this file system's calls, if it is an [`IsolatedFs`].
     fn io_threads(&self) -> Option<&IoThreads> {
         None
     }
 
-    /// The limit on open segment files, if there is one.
+    /// Returns the limit on open segment files, if there is one.
     fn open_files(&self) -> Option<&Arc<OpenFiles>> {
         None
     }
 
-    /// Makes sure that an operation of several steps in a directory can open its files, so that it
-    /// is not left half done. Call it before the first step.
+    /// Reserves file descriptors, so that a multi-step operation does not run out of them halfway. Call this before the
+    /// first step.
     ///
     /// # Errors
     /// No more files can be opened; do not start the operation.
@@ -180,21 +179,22 @@ pub trait File: Send + Sync + fmt::Debug {
     /// Like [`File::read_at`], but reads only what is in memory and never waits for a disk.
     ///
     /// # Errors
-    /// `WouldBlock` if nothing is in memory, `Unsupported` if the file system does not report that.
+    /// `WouldBlock` if none of the bytes are in the page cache, or `Unsupported` if the file system has no non-blocking
+    /// reads.
     fn read_at_without_waiting(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         self.read_at(buffer, offset)
     }
 
-    /// Loads a range into the page cache and waits for that.
+    /// Loads a range into the page cache, blocking until it is loaded.
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
         read_and_discard(self, offset, length)
     }
 
-    /// Makes later reads come from the disk and leave the page cache alone, if the file system
-    /// allows that. For a handle that reads sequentially, and only what was written before.
+    /// Bypasses the page cache for later reads, if supported. Use only for sequential reads of data written before this
+    /// call.
     fn bypass_cache(&self) {}
 
-    /// A hint whether later writes should stay in the page cache. By default large writes do not.
+    /// Hints whether later writes should stay in the page cache. By default, large writes are not cached.
     fn cache_writes(&self, _caches: bool) {}
 
     /// Writes all `bytes` at `offset`. After an error, any part of them may be written.
@@ -228,8 +228,7 @@ pub trait File: Send + Sync + fmt::Debug {
     /// Makes content and length survive a power cut.
     ///
     /// # Errors
-    /// The state of the written data is unknown after an error: a later call that succeeds proves
-    /// nothing.
+    /// After an error the written data may be lost, even if a later sync succeeds.
     fn sync_data(&self) -> io::Result<()>;
 }
 

@@ -25,11 +25,12 @@ const SPARES: usize = 4;
 /// sure to report a failed write-back. If that sync fails, the log gets the error with its next
 /// write or flush.
 ///
-/// Using an open file takes only that file's lock; opening and closing also take the shared one.
+/// Using an open file takes only that file's lock; opening and closing also take the lock on the shared map of open
+/// files.
 #[derive(Debug)]
 pub struct OpenFiles {
     limit: usize,
-    /// A logical clock, incremented with every opened file, by which uses are compared.
+    /// A logical clock for the LRU order. It is incremented whenever a file is opened.
     ticks: AtomicU64,
     /// Number of open files with unsynced bytes.
     unsynced: AtomicUsize,
@@ -39,7 +40,7 @@ pub struct OpenFiles {
 
 #[derive(Debug, Default)]
 struct OpenSlots {
-    /// Keyed by the last known use and a unique id.
+    /// The open files in LRU order, keyed by the tick of their last known use and a unique id.
     by_use: BTreeMap<(u64, u64), Arc<FileSlot>>,
     next_id: u64,
 }
@@ -47,16 +48,17 @@ struct OpenSlots {
 /// The file of one segment, open or not.
 #[derive(Debug)]
 struct FileSlot {
-    /// Notified when the file is closed.
+    /// The registry of open files to notify when this file is closed.
     files: Option<Arc<OpenFiles>>,
     /// The value of [`OpenFiles::ticks`] at the file's last use.
     last_used: AtomicU64,
-    /// The first part of the slot's key in `by_use`, 0 if it is not there. Changed only with that map locked.
+    /// The tick in this slot's key in `OpenSlots::by_use`, or 0 before it is first inserted. It changes only while
+    /// the map is locked.
     held_since: AtomicU64,
     id: AtomicU64,
     /// Whether there are writes that no flush has synced.
     is_unsynced: AtomicBool,
-    /// Lock order: always before the map of open files.
+    /// Lock order: take this lock before `OpenFiles::held`.
     state: Mutex<FileState>,
 }
 
@@ -93,8 +95,8 @@ impl OpenFiles {
         self.held().by_use.len()
     }
 
-    /// Whether so many files have unsynced bytes that a flush is due. Otherwise every newly opened
-    /// file would require the sync of another one.
+    /// Returns whether more than half of the allowed open files have unsynced data, so a flush is due. Without a flush,
+    /// opening a file would soon require syncing another file in order to close it.
     pub fn wants_flush(&self) -> bool {
         self.unsynced.load(Ordering::Relaxed) > self.limit / 2
     }
@@ -117,7 +119,7 @@ impl OpenFiles {
         false
     }
 
-    /// Whether the reserve of file handles has to be refilled.
+    /// Returns whether the reserve of file handles has to be refilled.
     pub(crate) fn needs_spares(&self) -> bool {
         self.spares().len() < SPARES
     }
@@ -127,11 +129,12 @@ impl OpenFiles {
         self.spares().push(spare);
     }
 
-    /// The least recently used files, oldest first.
+    /// Returns the least recently used files, oldest first.
     fn oldest(&self, count: usize) -> Vec<Arc<FileSlot>> {
         let mut held = self.held();
         let mut oldest: Vec<((u64, u64), Arc<FileSlot>)> = Vec::new();
-        // Files used since they were inserted move to their new position, once each.
+        // The LRU order is updated lazily: a file that was used since its insertion is reinserted here. `looks` bounds
+        // the loop.
         let mut looks = held.by_use.len().saturating_mul(2);
         while oldest.len() < count && looks > 0 {
             looks -= 1;
@@ -155,7 +158,7 @@ impl OpenFiles {
         while self.open_count() >= self.limit && self.close_one() {}
     }
 
-    /// Registers an opened file. The caller has locked its state.
+    /// Registers an opened file. The caller must hold the lock on `slot.state`.
     fn admit(&self, slot: &Arc<FileSlot>) {
         let now = self.ticks.fetch_add(1, Ordering::Relaxed) + 1;
         let mut held = self.held();
@@ -167,7 +170,7 @@ impl OpenFiles {
         held.by_use.insert((now, id), Arc::clone(slot));
     }
 
-    /// Unregisters a closed file. The caller has locked its state.
+    /// Unregisters a closed file. The caller must hold the lock on `slot.state`.
     fn release(&self, slot: &FileSlot) {
         let mut held = self.held();
         held.by_use.remove(&(slot.held_since.load(Ordering::Relaxed), slot.id.load(Ordering::Relaxed)));
@@ -200,7 +203,7 @@ impl FileSlot {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Closes the file unless it is in use, on behalf of another segment. A file with unsynced
+    /// Closes the file to free its descriptor, unless it is in use. Returns whether it was closed. A file with unsynced
     /// bytes is synced first if `sync` is set, and otherwise left open.
     fn close_if_idle(&self, sync: bool) -> bool {
         let mut state = match self.state.try_lock() {
@@ -230,8 +233,8 @@ impl FileSlot {
     }
 
     fn note_unsynced(&self, is_unsynced: bool) {
-        // Usually nothing changes. The caller that sets the flag holds the file, so it cannot be
-        // cleared at the same time.
+        // Fast path: the flag usually has this value already. A caller that sets the flag holds the file handle, so the
+        // file cannot be closed, and the flag cleared, concurrently.
         if self.is_unsynced.load(Ordering::Relaxed) == is_unsynced {
             return;
         }
@@ -247,8 +250,8 @@ impl FileSlot {
 }
 
 impl SegmentFile {
-    /// The file, opened in this mode if necessary. It stays open while it is held, and afterwards
-    /// for the next use unless another segment needs the handle.
+    /// Returns the file handle, opening the file in `mode` if necessary. The file stays open after the caller drops the
+    /// handle, until its descriptor is needed for another file.
     pub(crate) fn get(
         &self,
         fs: &dyn FileSystem,

@@ -17,8 +17,8 @@ use super::read_window::ReadWindow;
 use super::volume::{Devices, RealVolume};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
-/// The operating system's files. Each log directory has its own instance, because it remembers what
-/// the directory's file system supports. Clones share that.
+/// The real file system. Each log directory has its own instance, because an instance caches which features the
+/// directory's file system supports. Clones share this state.
 #[derive(Debug, Clone)]
 pub struct RealFs {
     platform: &'static dyn Platform,
@@ -26,9 +26,9 @@ pub struct RealFs {
     devices: Arc<Devices>,
 }
 
-/// Writes of at least this size start their write-back immediately. Unless readers are expected, they
-/// also ask the kernel not to keep their pages, because allocating page cache costs more than the
-/// write. Smaller writes would have the same page written again and again.
+/// Writes of at least this size start their write-back immediately. Unless readers are expected, they also ask the
+/// kernel not to keep their pages, because allocating page cache costs more than the write. Smaller writes are exempt,
+/// because they would write the same page to disk repeatedly.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// The page size that writes are aligned to. On systems with larger pages the last page is written
 /// twice.
@@ -40,7 +40,7 @@ const MAX_SLICES: usize = 1024;
 struct RealFile {
     file: fs::File,
     is_direct: bool,
-    /// Set if reads bypass the page cache.
+    /// The readahead buffer, which is set only if reads bypass the page cache.
     window: OnceLock<Box<Mutex<ReadWindow>>>,
     caches_writes: AtomicBool,
     platform: &'static dyn Platform,
@@ -118,7 +118,7 @@ impl FileSystem for RealFs {
             let (metadata, link) = match metadata.is_symlink().then(|| fs::metadata(entry.path())) {
                 None => (metadata, None),
                 Some(Ok(target)) => (target, Some(Link::Resolved)),
-                // Whoever opens the entry gets the error. An unrelated link must not fail the listing.
+                // A dangling link must not fail the whole listing. The error is reported when the entry is opened.
                 Some(Err(_)) => (metadata, Some(Link::Dangling)),
             };
             self.devices.record(&metadata);
@@ -225,7 +225,7 @@ impl RealFile {
     }
 }
 
-/// The first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
+/// Returns the first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
 fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'a>> {
     let mut first = Vec::with_capacity(slices.len().min(MAX_SLICES));
     for slice in slices.iter().take(MAX_SLICES) {

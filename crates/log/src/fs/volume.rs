@@ -8,12 +8,12 @@ use std::sync::{Arc, OnceLock};
 use super::Volume;
 use super::platform::{Platform, VolumeSync};
 
-/// This many parallel fsyncs are about as fast as one `syncfs` once the write-back of all files has
-/// started (`docs/performance.md`).
+/// The number of files to fsync in parallel. Once write-back has started for all files, this is about as fast as one
+/// `syncfs` (`docs/performance.md`).
 const SYNC_PARALLELISM: usize = 4;
 
-/// Notices that symbolic links or mounts spread a log directory over several volumes. A sync of the
-/// directory's own volume then misses some of its files.
+/// Detects whether symbolic links or mounts spread a log directory over several volumes. A sync of the directory's own
+/// volume then misses some of its files.
 #[derive(Debug, Default)]
 pub(super) struct Devices {
     first: OnceLock<u64>,
@@ -28,7 +28,7 @@ impl Devices {
     }
 }
 
-/// The volume of a directory, through a handle on the directory.
+/// A volume, accessed through an open handle on one of its directories.
 #[derive(Debug)]
 pub(super) struct RealVolume {
     directory: fs::File,

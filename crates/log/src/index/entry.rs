@@ -7,14 +7,14 @@ pub(crate) trait IndexEntry: Copy + fmt::Debug + PartialEq {
     const SUFFIX: &'static str;
     fn key(&self) -> i64;
     fn encode(&self, out: &mut Vec<u8>);
-    /// `bytes` must have a length of `BYTES`.
+    /// Decodes an entry from exactly `BYTES` bytes.
     fn decode(bytes: &[u8]) -> Self;
 }
 
 /// The last offset of a batch, and the batch's position in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OffsetEntry {
-    /// Relative to the segment's base offset.
+    /// The batch's last offset, relative to the segment's base offset.
     pub(crate) relative_offset: u32,
     pub(crate) position: u32,
 }
@@ -42,7 +42,7 @@ impl IndexEntry for OffsetEntry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,
-    /// Relative to the segment's base offset.
+    /// The batch's last offset, relative to the segment's base offset.
     pub(crate) relative_offset: u32,
 }
 

@@ -1,5 +1,5 @@
-//! Sparse indexes of a segment: some offsets and timestamps with their positions. They only save
-//! work: whatever is missing or in doubt is found in the batches, or rebuilt from them.
+//! A segment's sparse indexes, which map offsets and timestamps to positions. They are only an optimization: if an
+//! index is missing or suspect, the batches are scanned or the index is rebuilt from them.
 
 mod entry;
 mod sparse;

@@ -25,8 +25,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         storage.directory.join(format!("{base_offset:020}.{}", E::SUFFIX))
     }
 
-    /// Reads the number of entries in the file and the last one. `None` if the file is missing or
-    /// ends within an entry.
+    /// Reads the number of entries in the file and the last one. Returns `None` if the file is missing or ends within
+    /// an entry.
     pub(crate) fn load(storage: &LogStorage, base_offset: i64) -> Result<Option<SparseIndex<E>>, StorageError> {
         let path = Self::path(storage, base_offset);
         let Some(file) = open_if_exists(&*storage.fs, &path)? else { return Ok(None) };
@@ -55,7 +55,7 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.pending.len()
     }
 
-    /// Adds an entry, unless its key is not larger than the last one's.
+    /// Appends an entry if its key is larger than the last entry's key, and ignores it otherwise.
     pub(crate) fn push(&mut self, entry: E) {
         if self.last.as_ref().is_none_or(|last| entry.key() > last.key()) {
             self.pending.push(entry);
@@ -63,14 +63,15 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
     }
 
-    /// `None` if the file was removed or truncated. A lookup then starts at the segment's first batch.
+    /// Opens the index file. Returns `None` if it was removed or truncated. A lookup then starts at the segment's first
+    /// batch.
     fn open_if_complete(&self, storage: &LogStorage, path: &Path) -> Result<Option<Arc<dyn File>>, StorageError> {
         let Some(file) = open_if_exists(&*storage.fs, path)? else { return Ok(None) };
         let length = file.length().context("read", path)?;
         Ok((length >= u64::from(self.persisted) * E::BYTES as u64).then_some(file))
     }
 
-    /// The last entry whose key is at most `key`.
+    /// Returns the last entry whose key is at most `key`.
     pub(crate) fn floor(&self, storage: &LogStorage, base_offset: i64, key: i64) -> Result<Option<E>, StorageError> {
         let in_pending = self.pending.partition_point(|entry| entry.key() <= key);
         if let Some(i) = in_pending.checked_sub(1) {
@@ -89,7 +90,7 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
     }
 
-    /// The first entry whose key is at least `key`.
+    /// Returns the first entry whose key is at least `key`.
     pub(crate) fn ceiling(&self, storage: &LogStorage, base_offset: i64, key: i64) -> Result<Option<E>, StorageError> {
         let path = Self::path(storage, base_offset);
         if self.persisted > 0
@@ -104,8 +105,7 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(self.pending.iter().find(|entry| entry.key() >= key).copied())
     }
 
-    /// The content of an index file that does not exist yet. The entries count as written from now
-    /// on.
+    /// Encodes the pending entries and marks them as written. The caller must write the result to a new index file.
     pub(crate) fn take_content(&mut self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(self.pending.len() * E::BYTES);
         self.pending.iter().for_each(|entry| entry.encode(&mut bytes));
@@ -146,7 +146,7 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Removes all entries from the first one on for which `keep` returns false.
+    /// Truncates the index at the first entry for which `keep` returns false.
     pub(crate) fn truncate(
         &mut self,
         storage: &LogStorage,

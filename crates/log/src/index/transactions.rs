@@ -13,7 +13,7 @@ use crate::storage::LogStorage;
 
 const VERSION: i16 = 0;
 const ENTRY_BYTES: usize = 34;
-/// How many entries one read of the file takes.
+/// The number of entries that are read and checksummed together.
 const BLOCK_ENTRIES: usize = 512;
 
 /// An aborted transaction in one partition. `read_committed` consumers get these to skip the
@@ -37,7 +37,7 @@ impl AbortedTransaction {
         }
     }
 
-    /// `None` for an unknown version, or an entry that contradicts itself or its segment.
+    /// Decodes an entry. Returns `None` for an unknown version, or an entry that contradicts itself or its segment.
     fn decode(bytes: &[u8; ENTRY_BYTES], base_offset: Offset) -> Option<AbortedTransaction> {
         let RawAbortedTransaction { version, entry } = RawAbortedTransaction::decode(bytes);
         let sane = (0..=entry.last_offset).contains(&entry.first_offset) && entry.last_offset >= base_offset;
@@ -67,14 +67,14 @@ impl RawAbortedTransaction {
     }
 }
 
-/// The complete entries of a `.txnindex`, and the number of bytes after them.
+/// Returns the complete entries of a `.txnindex`, and the number of bytes after them.
 pub fn raw_aborted_transactions(bytes: &[u8]) -> (Vec<RawAbortedTransaction>, usize) {
     let (entries, rest) = bytes.as_chunks::<ENTRY_BYTES>();
     (entries.iter().map(RawAbortedTransaction::decode).collect(), rest.len())
 }
 
-/// The aborted transactions whose markers are in one segment, in the order of the markers. Most
-/// segments have none, and then no file.
+/// The aborted transactions whose markers are in one segment, in the order of the markers. Most segments have no
+/// aborted transactions and therefore no index file.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TransactionIndex {
     persisted: usize,
@@ -82,8 +82,8 @@ pub(crate) struct TransactionIndex {
     pending: Vec<AbortedTransaction>,
 }
 
-/// Describes up to [`BLOCK_ENTRIES`] entries of the file, which has no checksums itself. A wrong
-/// entry would show aborted records to consumers, or make compaction remove committed ones.
+/// An in-memory checksum of up to [`BLOCK_ENTRIES`] entries of the index file, which stores no checksums. An undetected
+/// corrupt entry could expose aborted records to consumers, or make compaction remove committed records.
 #[derive(Debug, Clone, Copy, Default)]
 struct Block {
     /// The offset of the abort marker of the block's last entry.
@@ -91,7 +91,7 @@ struct Block {
     checksum: u32,
 }
 
-/// The sum of the entries' CRCs, so that entries can be added later.
+/// Returns the sum of the entries' CRCs. A sum can be updated incrementally when an entry is appended.
 fn checksum(bytes: &[u8]) -> u32 {
     bytes.chunks(ENTRY_BYTES).map(crc32c).fold(0, u32::wrapping_add)
 }
@@ -102,7 +102,7 @@ fn encode(entries: &[AbortedTransaction]) -> Vec<u8> {
     bytes
 }
 
-/// Parses a segment's index file; `None` if it is invalid. A missing file means no entries.
+/// Parses a segment's index file. Returns `None` if it is invalid. A missing file means no entries.
 pub(crate) fn parse_transaction_index(bytes: &[u8], base_offset: Offset) -> Option<Vec<AbortedTransaction>> {
     let (entries, rest) = bytes.as_chunks::<ENTRY_BYTES>();
     let entries: Vec<_> = entries.iter().map(|e| AbortedTransaction::decode(e, base_offset)).collect::<Option<_>>()?;
@@ -119,7 +119,7 @@ impl TransactionIndex {
         storage.directory.join(format!("{base_offset:020}.txnindex"))
     }
 
-    /// Loads a segment's index. `None` if the file is corrupt and has to be rebuilt.
+    /// Loads a segment's index. Returns `None` if the file is corrupt and has to be rebuilt.
     pub(crate) fn load(storage: &LogStorage, base_offset: Offset) -> Result<Option<TransactionIndex>, StorageError> {
         let path = TransactionIndex::path(storage, base_offset);
         let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
@@ -127,7 +127,7 @@ impl TransactionIndex {
         Ok(entries.map(TransactionIndex::written))
     }
 
-    /// An index whose file has these entries.
+    /// Creates an index whose entries are already in its file.
     fn written(entries: Vec<AbortedTransaction>) -> TransactionIndex {
         let mut index = TransactionIndex::of(entries);
         index.mark_pending_written();
@@ -142,7 +142,7 @@ impl TransactionIndex {
         parse_transaction_index(&bytes, base_offset).filter(|_| is_intact).ok_or_else(corrupt)
     }
 
-    /// The content of the file; `None` if it lacks the entries that were written.
+    /// Reads the index file. Returns `None` if any written entry is missing or fails its checksum.
     pub(crate) fn intact_content(
         &self,
         storage: &LogStorage,
@@ -158,7 +158,7 @@ impl TransactionIndex {
         Ok(is_intact.then_some(bytes))
     }
 
-    /// An index with these entries, none of them written yet.
+    /// Creates an index with these entries, none of them written yet.
     pub(crate) fn of(entries: Vec<AbortedTransaction>) -> TransactionIndex {
         TransactionIndex { pending: entries, ..TransactionIndex::default() }
     }
@@ -175,7 +175,7 @@ impl TransactionIndex {
         self.persisted == 0 && self.pending.is_empty()
     }
 
-    /// All entries. The file is read through `storage`, which may allow only reads from memory.
+    /// Returns all entries. The file is read through `storage`, which may allow only reads from memory.
     pub(crate) fn entries(
         &self,
         storage: &LogStorage,
@@ -219,14 +219,14 @@ impl TransactionIndex {
         Ok(visit_all(&self.pending))
     }
 
-    /// Length and CRC of the index file. The index must have no pending entries. A corrupt file gets a
-    /// seal that no file matches, so that the next startup rebuilds it.
+    /// Returns the index file's length and CRC (its seal). The index must have no pending entries. If the file is
+    /// corrupt, returns a value that matches no file, so that the next startup rebuilds the index.
     pub(crate) fn seal(&self, storage: &LogStorage, base_offset: Offset) -> Result<TransactionSeal, StorageError> {
         let content = self.intact_content(storage, base_offset)?;
         Ok(content.map_or(TransactionSeal { length: u32::MAX, crc: 0 }, |bytes| TransactionSeal::of(&bytes)))
     }
 
-    /// The content of an index file that does not exist yet.
+    /// Encodes the entries that are not written yet, in the index file's format.
     pub(crate) fn encode_pending(&self) -> Vec<u8> {
         encode(&self.pending)
     }

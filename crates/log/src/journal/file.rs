@@ -10,7 +10,7 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode};
 
 pub(super) const NAME_PREFIX: &str = "raftsman-journal-";
-/// Zeros are written in pieces of this size, so that flushes get their turn on the disk.
+/// A file is zero-filled in chunks of this size, so that growing it does not starve concurrent flushes.
 const ZEROS_BYTES: u64 = 256 << 10;
 
 /// Identifies one reuse of a journal file. It is part of the file name, so a rename atomically
@@ -23,11 +23,11 @@ pub(super) struct Generation {
 
 impl Generation {
     pub(super) fn new(number: u64) -> Generation {
-        // A frame of zeros must not be valid.
+        // The salt is never 0, so that zero-filled space cannot pass for a valid frame.
         Generation { number, salt: RandomState::new().hash_one(number) | 1 }
     }
 
-    /// The generations of a directory's files, oldest first.
+    /// Returns the generations of a directory's files, oldest first.
     pub(super) fn list(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<Generation>, StorageError> {
         let of_name = |name: &str| {
             let (number, salt) = name.strip_prefix(NAME_PREFIX)?.split_once('-')?;
@@ -89,7 +89,7 @@ impl JournalFile {
         self.file.sync_data().sync_context(&self.path)
     }
 
-    /// Discards all entries durably.
+    /// Durably invalidates all entries by renaming the file for a new generation, which has a new salt.
     pub(super) fn reuse(
         &mut self,
         fs: &dyn FileSystem,
@@ -104,8 +104,8 @@ impl JournalFile {
     }
 }
 
-/// Removes a directory's journal files durably. The older goes first, because the newer may revoke
-/// its entries.
+/// Removes a directory's journal files durably. The older file is removed first. Otherwise a crash could revive entries
+/// that the newer file revokes.
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
     for generation in Generation::list(fs, directory)? {
         remove_if_exists(fs, &generation.path(directory))?;
@@ -119,7 +119,7 @@ pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), St
 pub(super) struct AlignedBuffer(Vec<u8>);
 
 impl AlignedBuffer {
-    /// The first `length` bytes: zeros, or what was written to them before.
+    /// Returns an aligned slice of `length` bytes. It holds zeros or data from an earlier use.
     pub(super) fn first(&mut self, length: usize) -> &mut [u8] {
         if self.0.len() < length + BLOCK_BYTES {
             self.0 = vec![0; length + BLOCK_BYTES];

@@ -1,4 +1,4 @@
-//! The bytes of a journal file.
+//! The on-disk format of a journal file.
 //!
 //! A file is a sequence of frames, each at the start of a block. All numbers are big-endian.
 //!
@@ -25,7 +25,7 @@ const FORGET: u8 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Entry {
-    /// The segment with this base offset has these bytes at this position.
+    /// A write of `chunks` at byte `position` of the segment with this base offset.
     Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks },
     /// Revokes the partition's earlier entries for segments that begin below this offset.
     Forget { at: TopicIdPartition, below: Offset },
@@ -77,7 +77,7 @@ pub(super) fn length_of(chunks: &[Bytes]) -> usize {
     chunks.iter().map(Bytes::len).sum()
 }
 
-/// The size of a frame with this many bytes of entries.
+/// Returns the size of a frame with this many bytes of entries.
 pub(super) fn frame_bytes(entry_bytes: usize) -> usize {
     (FRAME_HEADER_BYTES + entry_bytes).next_multiple_of(BLOCK_BYTES)
 }
@@ -95,12 +95,12 @@ pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
     header.put_u32(crc32c(&body[..length]));
 }
 
-/// The entries of a file, and the position of their end: before a frame that is torn or from an
-/// earlier use of the file.
+/// Decodes a journal file up to the first frame that is torn or left from an earlier use of the file. Returns the
+/// entries and the position where decoding stopped.
 ///
 /// # Errors
-/// The position of a corrupt frame. A frame is written only after the one before it is durable, so a
-/// bad frame before a good one is not torn.
+/// Returns the position of a corrupt frame. An invalid frame that is followed by a valid frame is corrupt rather than
+/// torn, because each frame is durable before the next is written.
 pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize), usize> {
     let mut entries = Vec::new();
     let mut position = 0;

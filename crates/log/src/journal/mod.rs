@@ -1,9 +1,9 @@
 //! A log directory's journal, a write-ahead log: one write makes the small appends of all its logs
 //! durable.
 //!
-//! The journal has two files. Flushes fill one, while the logs with entries in the other are
-//! synced, after which that file is used again. A flush never waits for space: a log whose entry
-//! does not fit fsyncs its own files.
+//! The journal has two files. Flushes write to the active file. Meanwhile, the logs with entries in the inactive file
+//! sync their segments, so that the inactive file can be reused. A flush never waits for space: a log whose entry does
+//! not fit fsyncs its own files.
 //!
 //! An entry says which bytes a segment has at which position. Whatever replaces such bytes (a
 //! truncation, a compaction, a new replica) first calls [`Journal::forget`].
@@ -31,36 +31,38 @@ use crate::meta_file::set_journal_mark;
 
 /// The initial size of each journal file. A node that writes little never needs more.
 const FIRST_FILE_BYTES: u64 = 1 << 20;
-/// A smaller file would be full with every flush.
+/// The minimum size of a journal file. A smaller file would fill up with every flush.
 const MIN_FILE_BYTES: u64 = 32 << 10;
 /// The factor by which the files grow when the active file is nearly full.
 const GROWTH: u64 = 8;
-/// A file is created or grows only if this many times its size is free.
+/// A journal file is created or grown only if the free disk space is at least this multiple of its size.
 const FREE_SPACE_FACTOR: u64 = 16;
 
-/// See the module's documentation. Lock order: `other`, `writer`, `queue`.
+/// A write-ahead log shared by all logs of a log directory; see the module documentation. Lock order: `other`,
+/// `writer`, `queue`.
 #[derive(Debug)]
 pub struct Journal {
     fs: Arc<dyn FileSystem>,
     directory: PathBuf,
     exists: AtomicBool,
     other: Mutex<Option<OtherFile>>,
-    /// Held during a write.
+    /// The active file and its write position. This lock is held during each write.
     writer: Mutex<Writer>,
-    /// Never held during I/O, so that a stalled disk holds up only the threads that write.
+    /// The entries waiting to be written. This lock is never held during I/O, so a stalled disk blocks only the threads
+    /// that write.
     queue: Mutex<Queue>,
 }
 
-/// The file that flushes do not write to.
+/// The inactive journal file.
 #[derive(Debug)]
 struct OtherFile {
     file: JournalFile,
-    /// False while logs may still need the file's entries.
+    /// Whether the file can be reused. It is false while any log may still need the file's entries.
     is_free: bool,
     wanted_bytes: u64,
 }
 
-/// The partitions with entries in a file, each with the lowest base offset among them.
+/// Maps each partition with entries in a journal file to the lowest segment base offset of those entries.
 type Partitions = BTreeMap<TopicIdPartition, Offset>;
 
 #[derive(Debug, Default)]
@@ -74,7 +76,7 @@ struct Writer {
 #[derive(Debug, Default)]
 struct Queue {
     entries: Vec<Entry>,
-    /// The size of `entries` and of those that are being written.
+    /// The encoded size of the queued entries plus the entries that are being written.
     bytes: usize,
     /// Copies of the writer's position and file capacity, readable without the writer's lock.
     position: u64,
@@ -85,7 +87,7 @@ struct Queue {
     previous: Partitions,
 }
 
-/// Proof that everything given to the journal before is durable.
+/// Proof that all entries queued before a call to [`Journal::commit`] are durable.
 #[derive(Debug)]
 pub struct JournalCommit(());
 
@@ -95,7 +97,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Journal {
-    /// Whether a directory has journal files.
+    /// Returns whether a directory has journal files.
     pub(crate) fn exists_in(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
         Ok(!Generation::list(fs, directory)?.is_empty())
     }
@@ -133,7 +135,7 @@ impl Journal {
     /// Makes all queued entries durable.
     ///
     /// # Errors
-    /// Storage. Unless the error is transient, every later call returns it, too.
+    /// An I/O error. Unless the error is transient, every later call returns it, too.
     pub fn commit(&self) -> Result<JournalCommit, LogError> {
         self.write_queued(&mut lock(&self.writer))?;
         Ok(JournalCommit(()))
@@ -164,14 +166,14 @@ impl Journal {
         Ok(())
     }
 
-    /// Whether a replay could write to a partition's segments that begin below an offset.
+    /// Returns whether a replay could write to a partition's segments that begin below an offset.
     pub(crate) fn has(&self, at: TopicIdPartition, below: Offset) -> bool {
         let queue = lock(&self.queue);
         [&queue.current, &queue.previous].iter().any(|file| file.get(&at).is_some_and(|lowest| *lowest < below))
     }
 
-    /// Durably revokes the entries for a partition's segments that begin below an offset. Writes
-    /// nothing if there are none. The partition must get no entries during the call.
+    /// Durably revokes the entries for a partition's segments that begin below an offset. Writes nothing if there are
+    /// none. The caller must not add entries for the partition concurrently.
     ///
     /// # Errors
     /// As for [`Journal::commit`].
@@ -188,23 +190,23 @@ impl Journal {
         Ok(())
     }
 
-    /// Whether [`Journal::turn`] is urgent, because entries are rejected or soon will be.
+    /// Returns whether the active file is full or nearly full, so [`Journal::turn`] should be called soon.
     pub fn is_crowded(&self) -> bool {
         lock(&self.queue).is_crowded()
     }
 
-    /// Whether some log may rely on the journal.
+    /// Returns whether the journal has entries that a log may still need after a crash.
     pub fn has_entries(&self) -> bool {
         let queue = lock(&self.queue);
         !queue.current.is_empty() || !queue.previous.is_empty()
     }
 
-    /// Switches flushes to the other file, if that file is free. Returns the partitions whose logs have
-    /// to be flushed to their own files before [`Journal::release`]. The first call creates both files,
-    /// if there is enough disk space. Their total size grows up to `max_bytes`.
+    /// Switches flushes to the inactive journal file, if that file can be reused. Returns the partitions whose logs
+    /// have to be flushed to their own files before [`Journal::release`]. The first call creates both files, if there
+    /// is enough disk space. Their total size grows up to `max_bytes`.
     ///
     /// # Errors
-    /// Storage. After a transient error, call it again later.
+    /// An I/O error. After a transient error, call it again later.
     pub fn turn(&self, max_bytes: u64) -> Result<Vec<TopicIdPartition>, LogError> {
         let max_file_bytes = (max_bytes / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
         let mut other = lock(&self.other);
@@ -264,10 +266,11 @@ impl Journal {
         Ok(bytes <= space.free / FREE_SPACE_FACTOR)
     }
 
-    /// Frees the file that [`Journal::turn`] has closed.
+    /// Discards the entries of the inactive journal file, so that it can be reused. Call this after flushing the logs
+    /// that [`Journal::turn`] returned.
     ///
     /// # Errors
-    /// Storage. After a transient error, start again with `turn`.
+    /// An I/O error. After a transient error, start again with `turn`.
     pub fn release(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
         let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
@@ -281,11 +284,11 @@ impl Journal {
         Ok(())
     }
 
-    /// Removes the journal files, and the mark in `meta.properties` that keeps other programs out. No
-    /// log may still rely on the journal.
+    /// Removes the journal files, and the mark in `meta.properties` that stops Kafka and older releases from opening
+    /// the directory. No log may still rely on the journal.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn remove(&self) -> Result<(), LogError> {
         let mut other = lock(&self.other);
         let mut writer = lock(&self.writer);

@@ -1,4 +1,4 @@
-//! Writes what a journal holds into the segments, after a crash.
+//! Replays the journal's entries into the segments after a crash.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -26,12 +26,12 @@ struct Run {
 pub(crate) struct JournalContent {
     /// The journalled bytes of each segment of each partition, by base offset. No partition is empty.
     segments: BTreeMap<TopicIdPartition, BTreeMap<Offset, Vec<Run>>>,
-    /// Each file, and where its frames end.
+    /// The path of each journal file, and the position where its valid frames end.
     files: Vec<(PathBuf, u64)>,
 }
 
 impl JournalContent {
-    /// Reads a directory's journal; `None` if it has none.
+    /// Reads a directory's journal. Returns `None` if it has none.
     pub(crate) fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<JournalContent>, LogError> {
         let mut content = JournalContent::default();
         let generations = Generation::list(fs, directory)?;
@@ -41,7 +41,8 @@ impl JournalContent {
             let mut bytes = vec![0; file.length().context("read", &path)? as usize];
             let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
             let (entries, end) = decode_file(generation.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
-                // The newer file may revoke entries of the older one, so neither is used alone.
+                // Tell the operator to set both files aside. Neither can be replayed alone, because the newer file may
+                // revoke entries of the older file.
                 let rename = |it: &Generation| format!("mv '{0}' '{0}.corrupt'", it.path(directory).display());
                 let reason = format!(
                     "it is corrupt at byte {position}, and has the last records that were flushed here. Replicas copy \
@@ -78,7 +79,7 @@ impl JournalContent {
         self.segments.values().flat_map(BTreeMap::values).flatten().map(|run| run.end - run.position).sum()
     }
 
-    /// Gives back the disk space after the last frames.
+    /// Truncates each journal file after its last frame, to free the preallocated disk space.
     pub(crate) fn trim_files(&self, fs: &dyn FileSystem) -> Result<(), StorageError> {
         self.files.iter().try_for_each(|(path, end)| {
             let file = fs.open(path, OpenMode::ReadWrite).context("open", path)?;

@@ -22,7 +22,7 @@ pub struct AppendInfo {
     pub last_offset: Offset,
     /// The timestamp set by the broker, ms since 1970, if the topic uses `LogAppendTime`.
     pub log_append_time: Option<i64>,
-    /// 0 for a duplicate.
+    /// The number of bytes appended, which is 0 for a duplicate batch.
     pub appended_bytes: usize,
     /// First and last offset of the batch that this one repeats. Nothing was appended in that case.
     pub duplicate_of: Option<(Offset, Offset)>,
@@ -51,9 +51,9 @@ impl Log {
     /// A repeat of one of a producer's last five batches is not an error: see `duplicate_of`.
     ///
     /// # Errors
-    /// After any error but `Storage` nothing was appended. `Storage` takes the log offline, and
-    /// only opening it again tells what is on disk; except on a full disk, where nothing was
-    /// written (see [`StorageError::is_out_of_space`]).
+    /// After any error other than `Storage`, nothing was appended. `Storage` takes the log offline, and the state on
+    /// disk is unknown until the log is reopened. The exception is a full disk, where nothing was written (see
+    /// [`StorageError::is_out_of_space`]).
     pub fn append_as_leader(
         &mut self,
         batches: Bytes,
@@ -79,8 +79,8 @@ impl Log {
         self.write(checked, log_append_time, now)
     }
 
-    /// Whether the log remembers a sequence number that the first of these batches could continue
-    /// or repeat. If not, a leader accepts any sequence.
+    /// Returns whether the log has sequence numbers for the producer of the first batch in `batches`. If not, a leader
+    /// accepts any sequence number.
     pub fn knows_producer_of(&self, batches: &[u8]) -> bool {
         BatchHeader::parse(batches).is_ok_and(|header| self.producers.knows_sequences_of(&header))
     }
@@ -131,8 +131,9 @@ impl Log {
         self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
     }
 
-    /// Restarts the empty log at an earlier offset and keeps its producers, whose batches are all below that offset.
-    /// The producers are kept after an error, too, because the log may have been restarted when the caller tries again.
+    /// Resets the empty log to an earlier offset, but keeps the producer state, which refers only to batches below that
+    /// offset. The state is kept after an error too, because the reset may already have taken effect when the caller
+    /// retries.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
@@ -141,14 +142,14 @@ impl Log {
         });
         self.producers = producers;
         if self.offline.is_none() {
-            // The restart has removed the producers' snapshot, even if it failed later.
+            // Write the producer snapshot again, because even a failed reset may have removed it.
             self.snapshot_producers()?;
         }
         begun
     }
 
-    /// Whether the log is empty and starts within the first batch. DeleteRecords can move the
-    /// leader's log start into a batch, but the leader always sends whole batches.
+    /// Returns whether the log is empty and starts within the first batch. DeleteRecords can move the leader's log
+    /// start into a batch, but the leader always sends whole batches.
     fn begins_before_empty_log(&self, checked: &CheckedBatches) -> bool {
         self.log_start_offset == self.log_end_offset
             && checked.headers.first().is_some_and(|first| {
@@ -193,8 +194,8 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Clients never send several batches with producer ids in one append. Each batch is checked
-        // after the preceding ones were applied.
+        // Clients never send several batches with producer ids in one append, so this path may be slow. Check each
+        // batch against a copy of the producer state that includes the preceding batches.
         let mut producers = self.producers.clone();
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {
@@ -210,8 +211,8 @@ impl Log {
         let mut latest = self.latest_epoch();
         for header in &checked.headers {
             let got = header.base_offset;
-            // Compaction leaves gaps, and the topic may have been compacted in the past. The stream
-            // from the leader ensures that no batch is missing.
+            // Offset gaps are allowed, because the topic may have been compacted at some time. The replication stream
+            // ensures that no batch is skipped.
             if got < expected {
                 return Err(AppendError::UnexpectedOffset { expected, got });
             }
@@ -270,10 +271,9 @@ impl Log {
         })
     }
 
-    /// Records the epochs that start with these batches before any batch is written. After the
-    /// process was killed, the file then has the epoch of every batch on disk. After a gap left by
-    /// compaction, the epoch starts at the beginning of the gap, the earliest possible offset:
-    /// otherwise the previous epoch would seem to include the gap, and a follower would keep data
+    /// Records the leader epochs that start with these batches. Call this before writing the batches, so that the epoch
+    /// file covers every batch on disk if the process is killed. An epoch that follows a compaction gap is recorded at
+    /// the start of the gap. Otherwise the previous epoch would seem to include the gap, and a follower would keep data
     /// that it must truncate.
     fn note_new_epochs(&mut self, headers: &[BatchHeader]) -> Result<(), StorageError> {
         let mut epochs = None;
@@ -322,9 +322,8 @@ impl Log {
     ) -> Result<(), StorageError> {
         let config = std::sync::Arc::clone(&self.config);
         if self.active().is_full_for(bytes, max_timestamp, last_offset, &config, now) {
-            // A follower of a compacted log may receive batches after a gap. The new segment still
-            // begins where the last one ends, so that a lost end of a segment can be told from a
-            // gap.
+            // A follower of a compacted log may receive batches after a gap. The new segment still begins where the
+            // last one ends, so that recovery can distinguish a truncated segment from a compaction gap.
             let end = self.log_end_offset;
             let reaches = last_offset - end <= i64::from(i32::MAX);
             self.roll(if reaches { end } else { first_offset }, now)?;
@@ -347,7 +346,7 @@ impl Log {
             active.release_space(&self.storage)?;
         }
         let created = Segment::create(&self.storage, base_offset, now, &self.config)?;
-        // Up to here, nothing has changed that a retry could not repeat.
+        // All steps above can be retried after an error. The steps below cannot fail.
         self.unsynced_side_files.extend(active.index_paths(&self.storage));
         self.unsynced_side_files.push(snapshot_path(&self.storage, base_offset));
         if !active.is_dirty() {

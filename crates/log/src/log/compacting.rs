@@ -26,8 +26,7 @@ impl DeletedFiles {
 }
 
 impl Log {
-    /// The offset up to which the log is compacted: its entry in the directory's
-    /// `cleaner-offset-checkpoint`.
+    /// Returns the offset up to which the log is compacted: its entry in the directory's `cleaner-offset-checkpoint`.
     pub fn compacted_upto(&self) -> Offset {
         self.compacted_upto
     }
@@ -38,8 +37,8 @@ impl Log {
         self.compacted_upto = offset.min(self.checkpointed_recovery_point);
     }
 
-    /// The compaction that is due by the topic's settings, if any. The plan leaves out everything from
-    /// `high_watermark` or the last stable offset on, and whatever recovery would have to check.
+    /// Returns the compaction that is due by the topic's settings, if any. The plan leaves out everything from
+    /// `high_watermark` or the last stable offset on, and everything above the checkpointed recovery point.
     pub fn compaction_due(&self, high_watermark: Offset, now: WallTime) -> Result<Option<CompactionPlan>, LogError> {
         self.check_online()?;
         if !self.config.compact || self.segments.len() < 2 {
@@ -70,13 +69,13 @@ impl Log {
             size: segment.size,
             index_bytes: segment.index_bytes(),
             first_timestamp: segment.first_timestamp(),
-            // Reads the file's metadata if its records have no timestamps.
+            // Call `newest` only if needed: it reads the file's metadata if the records have no timestamps.
             newest: if self.config.min_compaction_lag_ms > 0 { segment.newest(&self.storage)? } else { 0 },
         })
     }
 
-    /// Starts a compaction of everything that can be compacted; `None` if there is nothing. The compaction runs
-    /// without the log's lock. Groups of any earlier compaction are rejected from now on.
+    /// Starts a compaction of everything that can be compacted. Returns `None` if there is nothing. The compaction runs
+    /// without the log's lock. The results of any earlier compaction are rejected from now on.
     pub fn begin_compaction(
         &mut self,
         high_watermark: Offset,
@@ -113,8 +112,8 @@ impl Log {
         }))
     }
 
-    /// Aborted transactions that began below `upto` and whose markers are at or after it. The
-    /// indexes of the segments below do not have them.
+    /// Returns the aborted transactions that begin below `upto` and end at or after it. A transaction is indexed in the
+    /// segment of its marker, so the indexes below `upto` do not list these.
     fn aborted_across(&self, upto: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let mut aborted = Vec::new();
         for segment in self.segments.iter().filter(|segment| segment.base_offset >= upto) {
@@ -130,14 +129,13 @@ impl Log {
         Ok(aborted)
     }
 
-    /// First step of replacing segments with a compacted one. After a crash from now on, the
-    /// compacted segment wins. Call `CleanedGroup::sync_names` next, without the log's lock, and
-    /// then [`Log::swap`]. Returns false if the log has changed so that the segment no longer fits;
-    /// the compaction is over then.
+    /// Renames a compacted segment's files to `.swap`, the first step of replacing the original segments. From now on,
+    /// crash recovery completes the swap. Next, call `CleanedGroup::sync_names` without the log's lock, and then
+    /// [`Log::swap`]. Returns false if the log has changed so that the result is stale; the compaction must then stop.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then it is unchanged and the
-    /// compaction is over.
+    /// An I/O error. The log goes offline, unless the error is transient: then it is unchanged and the compaction is
+    /// over.
     pub fn announce_swap(&mut self, group: &CleanedGroup) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(replaced) = self.replaced_by(group) else { return Ok(false) };
@@ -145,14 +143,14 @@ impl Log {
         self.forget_journalled(self.segments[replaced.end].base_offset)?;
         let files = CleanedFiles { storage: &self.storage, base_offset: group.base_offset };
         let renamed = files.rename(".cleaned", ".swap");
-        // The log file may be missing because its directory was deleted. Then nothing was
-        // announced.
+        // `rename` skips missing files, for example if the directory was deleted. The swap has begun only if the log
+        // file was renamed.
         let renamed = self.take_offline_unless_transient(renamed)?.into_paths();
         Ok(renamed.last().is_some_and(|path| path.to_string_lossy().ends_with(".log.swap")))
     }
 
-    /// Second step of a swap: renames the old segments' files to `.deleted` and reads from the new one
-    /// from now on. The next flush makes this durable. Returns false as [`Log::announce_swap`] does.
+    /// Second step of a swap: renames the old segments' files to `.deleted` and reads from the new one from now on. The
+    /// next flush makes this durable. Returns false if the result is stale, like [`Log::announce_swap`].
     ///
     /// # Errors
     /// As for [`Log::announce_swap`].
@@ -164,8 +162,8 @@ impl Log {
         }
         let renamed = self.rename_into_place(&group, replaced.clone());
         if renamed.as_ref().is_err_and(|error| !error.is_transient()) {
-            // The old files may have lost their names. Keep the new ones, because opening the log
-            // again finishes the swap with them.
+            // The original files may already be renamed to `.deleted`. Prevent `group` from removing the compacted
+            // files, because recovery needs them to finish the swap.
             group.segment = None;
         }
         let retired = self.take_offline_unless_transient(renamed)?;
@@ -185,12 +183,12 @@ impl Log {
         }
     }
 
-    /// Changes with every truncation and with every new compaction.
+    /// Returns a value that changes with every truncation and with every new compaction.
     fn compaction_generation(&self) -> (u64, u64) {
         (self.generation, self.compactions)
     }
 
-    /// The segments that a compacted one replaces, if none of them has changed.
+    /// Returns the segments that a compacted one replaces, if none of them has changed.
     fn replaced_by(&self, group: &CleanedGroup) -> Option<std::ops::Range<usize>> {
         if group.generation != self.compaction_generation() {
             return None;
@@ -212,8 +210,8 @@ impl Log {
     ) -> Result<Vec<PathBuf>, StorageError> {
         let storage = &self.storage;
         let mut retired = RenamedFiles::default();
-        // Oldest first: after a crash the remaining ones are the newest, which do not depend on the
-        // others.
+        // Rename the oldest segment first. A crash then leaves the newest segments, which do not depend on the older
+        // ones.
         let taken_away = self.segments[replaced].iter().try_for_each(|old| {
             retired.append(CleanedFiles { storage, base_offset: old.base_offset }.rename("", ".deleted")?);
             Ok(())
@@ -227,7 +225,8 @@ impl Log {
         }
     }
 
-    /// Puts the segment into the list once its files have their final names.
+    /// Replaces the segments in `replaced` with the compacted segment in memory. Its files must already have their
+    /// final names.
     fn put_in_place(
         &mut self,
         segment: Segment,
@@ -252,8 +251,8 @@ impl Log {
         }
         if has_transactions {
             match self.reseal_transactions(base_offset, upto) {
-                // A crash right before this leaves the same state: at the next startup the index does
-                // not match the snapshot and is rebuilt.
+                // This failure is as harmless as a crash at this point: the next startup finds that the transaction
+                // index does not match the snapshot, and rebuilds the index.
                 Err(error) if error.is_transient() => {
                     tracing::warn!(%error, "the next startup will rebuild a compacted segment's index of aborted transactions");
                 }
@@ -274,13 +273,13 @@ impl Log {
         self.deleted.push(DeletedFiles { paths, due });
     }
 
-    /// Whether files of deleted segments wait for their removal.
+    /// Returns whether files of deleted segments wait for their removal.
     pub fn has_pending_deletions(&self) -> bool {
         !self.deleted.is_empty() || self.has_segments_below_start()
     }
 
-    /// Files of deleted segments that are due for removal. Remove them without the log's lock,
-    /// because that can take long. Any that remain are removed when the log is next opened.
+    /// Returns the files of deleted segments that are due for removal. Remove them without the log's lock, because that
+    /// can take long. Any that remain are removed when the log is next opened.
     pub fn take_due_deletions(&mut self, now: WallTime) -> Vec<PathBuf> {
         if self.deleted.is_empty() {
             return Vec::new();

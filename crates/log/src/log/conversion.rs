@@ -1,8 +1,7 @@
 //! Converts segments with messages from before Kafka 0.11 to format 2, when the log is opened.
 //!
-//! Each message, or compressed wrapper, becomes one batch with the same offsets. Replicas convert
-//! independently and their segments begin at different offsets, so only this gives all of them the
-//! same batches.
+//! Each message, or compressed wrapper, becomes one batch with the same offsets. Replicas convert independently and
+//! their segments begin at different offsets, so only a one-to-one mapping gives all replicas the same batches.
 //!
 //! Old messages have no leader epoch, but replicas need one to find where their logs diverge. Old messages get
 //! the epoch of the preceding batch, normally 0. The epochs are then rebuilt from the batches.
@@ -28,8 +27,8 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 const BLOCK_BYTES: usize = 256 * 1024;
-/// The highest position that an index entry can have. Small messages grow to more than twice their
-/// size, so a segment may have to be split.
+/// The maximum size of a converted segment, which is the highest position that an index entry can store. Small messages
+/// grow to more than twice their size, so a segment may have to be split.
 pub(super) const MAX_SEGMENT_BYTES: u64 = i32::MAX as u64;
 /// A conversion leaves this much of the disk free, for the replicas that are opened meanwhile.
 pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
@@ -53,7 +52,7 @@ impl Converter<'_> {
     /// Converts all segments that have old messages. Returns the number of converted segments.
     ///
     /// # Errors
-    /// `LegacyFormat` for a message that cannot be converted or a full disk, or storage.
+    /// `LegacyFormat` for a message that cannot be converted or a full disk, or an I/O error.
     pub(super) fn convert_all(&self) -> Result<usize, LogError> {
         let LogStorage { fs, directory, .. } = self.storage;
         let entries = fs.list(directory).context("list", directory)?;
@@ -92,7 +91,7 @@ impl Converter<'_> {
             let (batch, needed) = if let Scanned::Batch(header) = scanner.header()? {
                 let batch = scanner.batch(&header)?;
                 scanner.skip(&header);
-                // Batches of format 2 stay together, because they share an index of aborted transactions.
+                // Do not split the remaining v2 batches across segments, because they share a transaction index.
                 (batch, original.length - position)
             } else if let Some(message) = scanner.legacy_message()? {
                 let batch = message.to_batch(epoch).map_err(unconvertible)?;
@@ -160,7 +159,7 @@ impl Original {
     }
 }
 
-/// The temporary files that replace one segment: one, unless the segment is split.
+/// The temporary files that replace one segment. There is more than one only if the segment is split.
 struct ConvertedFiles<'a> {
     storage: &'a LogStorage,
     /// The original segment's modification time, which retention uses for records without timestamps.
@@ -260,7 +259,7 @@ impl<'a> ConvertedFiles<'a> {
 }
 
 impl Drop for ConvertedFiles<'_> {
-    /// Frees the space of files that were not put in place.
+    /// Removes the temporary files that were not renamed into place.
     fn drop(&mut self) {
         for base_offset in self.finished.iter().chain([&self.base_offset]) {
             if let Err(error) = remove_if_exists(&*self.storage.fs, &temporary_path(self.storage, *base_offset)) {

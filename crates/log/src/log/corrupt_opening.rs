@@ -1,4 +1,4 @@
-//! Opens a log whose flushed batches are corrupt or missing, so that a repair can fetch only those.
+//! Opens a log whose flushed batches are corrupt or missing, so that a repair can fetch just the affected batches.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -16,10 +16,10 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 impl LogOpening {
-    /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by
-    /// [`Log::incomplete_segments`], provided that the log's last batch is intact. Lost batches at the
-    /// end may never have been replicated, so the replica must not claim them in an election. If valid
-    /// batches follow a torn write, they are saved in the new directory `quarantine`.
+    /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by [`Log::incomplete_segments`],
+    /// provided that the log's last batch is intact. A log that has lost its last batches fails to open: they may never
+    /// have been replicated, so the replica must not claim to have them in an election. If valid batches follow a torn
+    /// write, they are saved in the new directory `quarantine`.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -27,8 +27,8 @@ impl LogOpening {
         self.open_corrupt(report, Some(quarantine), false)
     }
 
-    /// Like [`open_for_repair`](Self::open_for_repair), but a log whose end is lost ends at its
-    /// recovery point. For a replica that an unclean election has chosen.
+    /// Like [`open_for_repair`](Self::open_for_repair), but also opens a log that has lost its last batches, using the
+    /// recovery point as the log end offset. Use this for a replica that was chosen by an unclean leader election.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -64,7 +64,7 @@ impl LogOpening {
                 Keeping { corrupt_segments: true, ..keeping },
             );
         }
-        // A segment that has just become a sealed one was loaded without checking its batches.
+        // A segment that `add_segments` has just sealed was loaded without a scan, so mark it as corrupt here.
         for segment in opened.iter_mut().flat_map(|(log, _)| &mut log.segments) {
             segment.is_incomplete |=
                 corrupt.iter().any(|(base, at)| *base == segment.base_offset && *at < segment.size);
@@ -73,7 +73,7 @@ impl LogOpening {
     }
 }
 
-/// The length of each segment file, by base offset.
+/// Returns the length of each segment file, by base offset.
 fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
     let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
     Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect())
@@ -111,8 +111,8 @@ fn add_segments(
     Ok(!new_bases.is_empty())
 }
 
-/// The end of a corrupt log, which is at least `protected_end`, and whether its last batch is intact.
-/// A torn write after that batch does not count, and the repair will remove it.
+/// Returns the end offset of a corrupt log, which is at least `protected_end`, and whether the last batch is intact. A
+/// torn write after that batch is ignored, and the repair removes it.
 fn end_of_log(
     storage: &LogStorage,
     recovery_point: Offset,

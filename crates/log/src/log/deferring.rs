@@ -8,23 +8,25 @@ use crate::segment::Deferral;
 use crate::tail_cache::CacheBudget;
 
 impl Log {
-    /// Allows appends to be written by the next flush of the files instead of immediately. The flush writes
-    /// many of them in one call, on a thread that may block, at half the cost. Use this only where a batch is
-    /// not acknowledged before it is flushed; reads see it immediately. Off when a log is opened.
+    /// Allows appends to be written by the next flush of the files instead of immediately. The flush writes many of
+    /// them in one call, on a thread that may block, at half the cost. Use this only where a batch is not acknowledged
+    /// before it is flushed; reads see it immediately. Deferral is off by default.
     ///
     /// Without a journal, deferral applies only to appends of at least `LogConfig::defer_from_bytes`, and to those that
-    /// follow a deferred one. Switching it off leaves deferred appends to the next append or [`Log::write_out`].
+    /// follow a deferred one. After deferral is switched off, pending appends are written by the next append or
+    /// [`Log::write_out`].
     pub fn defer_writes(&mut self, allowed: bool) {
         self.defers_writes = allowed;
     }
 
-    /// Shares the memory for deferred appends with the other logs of the broker. Once it is used up, or
-    /// one log has 8 MiB or 1,024 appends deferred, appends are written immediately.
+    /// Sets the broker-wide memory budget for deferred appends. Once the budget is used up, or one log has 8 MiB or
+    /// 1,024 appends deferred, appends are written immediately.
     pub fn set_deferral_budget(&mut self, budget: Arc<CacheBudget>) {
         self.deferral_budget = Some(budget);
     }
 
-    /// Everything below this offset has been written and survives the end of the process.
+    /// Returns the offset below which all records survive a crash of the process, though not necessarily a power
+    /// failure.
     pub fn written_offset(&self) -> Offset {
         let deferred = self.segments.last().and_then(|active| active.first_deferred_offset());
         deferred.map_or(self.log_end_offset, |first| first.max(self.flushed_offset))
@@ -33,7 +35,7 @@ impl Log {
     /// Writes deferred appends.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient.
+    /// An I/O error. The log goes offline, unless the error is transient.
     pub fn write_out(&mut self) -> Result<(), LogError> {
         self.check_online()?;
         let active = self.segments.last_mut().expect("a log always has a segment");

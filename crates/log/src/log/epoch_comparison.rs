@@ -42,8 +42,8 @@ impl EpochComparison {
             }
             Some(_) => {}
         }
-        // An epoch never begins within a batch, so here the file is wrong, however many batches
-        // contradict it.
+        // An epoch never begins within a batch. If the file says that one does, count two contradictions, so that the
+        // file is blamed rather than the batch.
         self.contradictions += if first.is_some() && first != last { 2 } else { 1 };
         let base_offset = header.base_offset;
         self.suspect.get_or_insert_with(|| {
@@ -52,13 +52,14 @@ impl EpochComparison {
         });
     }
 
-    /// The single batch that contradicts the file, so that one of the two is corrupt.
+    /// Returns the batch that contradicts the checkpoint file, if there is exactly one and a later batch agrees with
+    /// the file. Either that batch or the file is corrupt.
     pub(super) fn corrupt(&self) -> Option<&SuspectBatch> {
         self.suspect.as_ref().filter(|_| self.contradictions == 1 && self.is_confirmed)
     }
 }
 
-/// Whether the batch at an offset has the epoch that the checkpoint file has for that offset.
+/// Returns whether the batch at an offset has the epoch that the checkpoint file has for that offset.
 pub(super) fn agrees_at(
     storage: &LogStorage,
     stored: &EpochCache,

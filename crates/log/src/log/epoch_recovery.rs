@@ -40,8 +40,8 @@ pub(super) fn restore_epochs(
     Ok(epochs)
 }
 
-/// Rebuilds the epochs from the batches. Keeps those of the file if only a single batch contradicts it
-/// or the batches are out of order: reading the corrupt batch reports the error.
+/// Rebuilds the leader epochs from the batches. Returns the stored epochs instead if at most one batch contradicts them
+/// or the batches are out of order. That indicates a corrupt batch, which is reported when it is read.
 fn rebuild(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -58,17 +58,18 @@ fn rebuild(
             in_order &= epochs.accepts(epoch);
             let file_epoch = |offset| stored.as_ref().and_then(|stored| stored.epoch_of(offset));
             let (first, last) = (file_epoch(header.base_offset), file_epoch(header.last_offset()));
-            // An epoch never begins within a batch, whatever the batch's own epoch.
+            // An epoch never begins within a batch, so the file is wrong if it says that one does.
             file_is_wrong |= first.is_some() && first != last;
             contradictions += usize::from(last.is_some_and(|file_epoch| file_epoch != epoch));
-            // Batches that compaction removed before this one may have had the same epoch.
+            // Start the epoch at the end of the previous batch, because batches removed by compaction may have had this
+            // epoch too.
             epochs.assign(epoch, expected.unwrap_or(header.base_offset));
             expected = Some(header.next_offset());
         })?;
     }
     match stored {
         Some(stored) if !in_order || (contradictions < 2 && !file_is_wrong) => Ok(stored),
-        // A log without batches has no epochs either, and a conversion removes the file.
+        // Do not warn: the file is expected to be missing for a log without batches and after a format conversion.
         None if epochs.entries().is_empty() || loaded.recovery.converted_segments > 0 => Ok(epochs),
         _ => {
             tracing::warn!(log = %storage.directory.display(), "rebuilt the leader epochs from the batches");
@@ -77,7 +78,7 @@ fn rebuild(
     }
 }
 
-/// Whether the unscanned batches around the start of each epoch agree with the file.
+/// Returns whether the unscanned batches around the start of each epoch agree with the file.
 fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) -> Result<bool, StorageError> {
     let upto = loaded.scanned_from.unwrap_or(loaded.log_end_offset);
     let first = loaded.segments.first().map_or(0, |first| first.base_offset);

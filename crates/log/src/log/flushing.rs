@@ -9,16 +9,16 @@ use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
 
 impl Log {
-    /// Whether the whole log is durable in its own files, including indexes, snapshots and epochs. Data
-    /// that recovery truncated may come back after a power cut, and is then truncated again.
+    /// Returns whether the whole log is durable in its own files, including indexes, snapshots and epochs. Data that
+    /// recovery truncated may come back after a power cut, and is then truncated again.
     pub fn is_flushed(&self) -> bool {
         self.synced_offset >= self.log_end_offset
             && self.epoch_version <= self.epoch_version_durable
             && self.unsynced_side_files.is_empty()
     }
 
-    /// Collects what has to be synced to make the whole log durable in its own files. `None` if it
-    /// is already, or the log is offline. Cheap: the work is done by [`FlushTicket::sync`].
+    /// Returns a ticket listing what must be synced to make the log durable without the journal. Returns `None` if
+    /// nothing needs a sync or the log is offline. This call is cheap, because [`FlushTicket::sync`] does the work.
     pub fn begin_flush(&mut self) -> Option<FlushTicket> {
         if self.offline.is_some() {
             return None;
@@ -81,8 +81,7 @@ impl Log {
         let Some(outcome) = ticket.outcome.into_inner() else { return Ok(self.flushed_offset) };
         self.take_offline_unless_transient(outcome)?;
         if ticket.generation != self.generation {
-            // The files may have been truncated and written again since; the next ticket syncs
-            // that.
+            // The log was truncated after this flush began, so the files may hold new data. The next flush syncs it.
             return Ok(self.flushed_offset);
         }
         for synced in &ticket.files {
@@ -109,7 +108,7 @@ impl Log {
         Ok(self.flushed_offset)
     }
 
-    /// Whether too many of the logs that share a limit on open files have unsynced data, see
+    /// Returns whether too many of the logs that share a limit on open files have unsynced data, see
     /// [`crate::OpenFiles::wants_flush`].
     pub fn wants_files_flushed(&self) -> bool {
         self.storage.fs.open_files().is_some_and(|files| files.wants_flush())
@@ -124,7 +123,7 @@ impl Log {
         self.last_flush = now;
         match self.begin_flush() {
             Some(ticket) => {
-                // The ticket keeps the outcome and passes it on below.
+                // The ticket stores the result, and `complete_flush` returns it below.
                 let _kept = ticket.sync();
                 self.complete_flush(ticket)
             }
@@ -135,8 +134,8 @@ impl Log {
         }
     }
 
-    /// Whether `flush.messages` or `flush.ms` call for a flush now; `flush.ms` counts from the last
-    /// time this returned true. The broker may have to flush earlier, to acknowledge batches.
+    /// Returns whether `flush.messages` or `flush.ms` call for a flush now; `flush.ms` counts from the last time this
+    /// returned true. The broker may have to flush earlier, to acknowledge batches.
     pub fn flush_is_due(&mut self, now: WallTime) -> bool {
         let unflushed = (self.log_end_offset - self.flushed_offset).max(0) as u64;
         if unflushed == 0 {
@@ -155,7 +154,7 @@ impl Log {
     /// closed without an error needs no recovery. It can still be read and written afterwards.
     ///
     /// # Errors
-    /// Storage. The directory must not be marked clean in that case.
+    /// An I/O error. The directory must not be marked clean in that case.
     pub fn close(&mut self, now: WallTime) -> Result<(), LogError> {
         self.begin_close()?;
         self.flush(now)?;
@@ -168,7 +167,7 @@ impl Log {
     /// is one, `complete_flush` and `release_files`.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient.
+    /// An I/O error. The log goes offline, unless the error is transient.
     pub fn begin_close(&mut self) -> Result<(), LogError> {
         self.check_online()?;
         let written = self.write_out_for_close();
@@ -176,8 +175,8 @@ impl Log {
         Ok(())
     }
 
-    /// Like [`Log::begin_close`], but also completes the indexes of the newest segment. Kafka logs an
-    /// error if they are missing, and takes the last time entry for the largest timestamp.
+    /// Like [`Log::begin_close`], but also completes the indexes of the newest segment. Kafka logs an error if they are
+    /// missing, and reads the segment's largest timestamp from the last time index entry.
     pub(crate) fn begin_close_for_kafka(&mut self) -> Result<(), LogError> {
         let storage = self.storage.clone();
         self.active().seal(&storage, false)?;

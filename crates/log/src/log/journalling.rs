@@ -9,14 +9,14 @@ use crate::error::{LogError, StorageError};
 use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
-/// The most bytes of one log that a flush writes to the journal. A larger flush goes directly to the
-/// segment. When the disk cannot keep up, flushes grow, and so stop writing the data twice.
+/// The most bytes of one log that a flush writes to the journal. A larger flush goes directly to the segment. Flushes
+/// grow when the disk is overloaded, so this limit also avoids writing data twice under load.
 const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// A log's part of a group commit.
 #[derive(Debug)]
 pub enum GroupTicket {
-    /// Call [`Journal::commit`], then [`Log::complete_journalled`].
+    /// The batches are queued in the journal. Call [`Journal::commit`], then [`Log::complete_journalled`].
     Journal(JournalTicket),
     Files(FlushTicket),
 }
@@ -36,8 +36,8 @@ impl Log {
         self.journal = Some((journal, at));
     }
 
-    /// Like [`Log::begin_flush`], but a few new batches go to the journal, and those that are in the
-    /// journal count as durable. The caller of [`Journal::turn`] has to flush the log's own files.
+    /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
+    /// segment sync. The caller of [`Journal::turn`] has to flush the log's own files.
     pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
         if self.offline.is_none() && self.has_only_batches_to_flush() {
             if self.flushed_offset >= self.log_end_offset {
@@ -50,8 +50,8 @@ impl Log {
         self.begin_flush().map(GroupTicket::Files)
     }
 
-    /// Whether only batches need a flush. The journal covers nothing else, because a replay only writes
-    /// batches into existing segments.
+    /// Returns whether only batches need a flush. The journal covers nothing else, because a replay only writes batches
+    /// into existing segments.
     fn has_only_batches_to_flush(&self) -> bool {
         !self.is_new
             && self.names_changed <= self.names_synced
@@ -65,12 +65,13 @@ impl Log {
         let active = self.segments.last()?;
         let position = active.durable_size();
         let bytes = active.size - position;
-        // Deferred batches keep no file open, so syncing them would only open another one.
+        // If too many open files are unsynced, sync the segment so that its file can be closed. This does not apply if
+        // all new batches are deferred, because they keep no file open.
         let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
         if bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
         }
-        // If the batches cannot be read, the flush of the file shows what is wrong.
+        // If the batches cannot be read, fall back to flushing the segment file, which reports any I/O error.
         let read = self.read_without_waiting(self.flushed_offset, bytes as usize, self.log_end_offset, false);
         let data = read.ok()?.ok()?;
         let is_whole = data.next_offset == self.log_end_offset && data.len() as u64 == bytes;

@@ -79,7 +79,7 @@ pub struct Log {
     /// are durable.
     names_changed: u64,
     names_synced: u64,
-    /// Whether the name of the log's own directory still has to be synced.
+    /// Whether the log's directory is new or renamed, so its parent directory still has to be synced.
     is_new: bool,
     /// Index and snapshot files of rolled segments, to be synced by the next flush.
     unsynced_side_files: Vec<std::path::PathBuf>,
@@ -87,19 +87,19 @@ pub struct Log {
     epoch_file: Arc<EpochFile>,
     epoch_version: u64,
     epoch_version_durable: u64,
-    /// Whether an epoch without batches was added or removed since the last version. The file is
-    /// written only when a batch follows.
+    /// Whether a leader epoch without batches was added or removed since `epoch_version` last changed. The epoch file
+    /// is not updated until the next append.
     empty_epoch_changed: bool,
     producers: ProducerState,
     tail: TailCache,
-    /// Whether appends may be written by the next flush, and the budget for the memory that takes.
+    /// Whether the write of an append may be deferred to the next flush.
     defers_writes: bool,
     deferral_budget: Option<Arc<CacheBudget>>,
-    /// The limits on the checkpoint files that are stored in this log's directory, if any (see
+    /// The content of this log's `recovery-point-cap` file, if it exists: upper bounds on the checkpointed offsets (see
     /// `partition_files`).
     caps: Option<Caps>,
-    /// The limits that were removed last, and the number of that name change: until it is synced, a
-    /// power cut can bring the file back.
+    /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal. A
+    /// power failure can restore the file until that removal is synced.
     lifted_caps: Option<(Caps, u64)>,
     /// The recovery point in the directory's checkpoint file. Recovery checks nothing below it.
     checkpointed_recovery_point: Offset,
@@ -131,18 +131,18 @@ impl Log {
         self.config = config.into();
     }
 
-    /// The first offset that can be read.
+    /// Returns the first offset that can be read.
     pub fn log_start_offset(&self) -> Offset {
         self.log_start_offset
     }
 
-    /// Number of truncations and resets since the log was opened. Anything read earlier may include
-    /// records that are gone.
+    /// Returns the number of truncations and resets since the log was opened. Data read under an earlier generation may
+    /// include records that no longer exist.
     pub fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// Whether [`Log::restore_log_start_offset`] would accept `checkpointed` as the log start offset after a
+    /// Returns whether [`Log::restore_log_start_offset`] would accept `checkpointed` as the log start offset after a
     /// power cut now. From the log's creation or truncation until the flush after
     /// [`Log::on_recovery_point_checkpointed`], an offset is accepted only if the records below it are unchanged.
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
@@ -150,26 +150,26 @@ impl Log {
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
     }
 
-    /// The offset that the next record gets.
+    /// Returns the offset that the next record gets.
     pub fn log_end_offset(&self) -> Offset {
         self.log_end_offset
     }
 
-    /// Everything below this offset survives a power cut.
+    /// Returns the offset below which all records survive a power failure.
     pub fn flushed_offset(&self) -> Offset {
         self.flushed_offset
     }
 
-    /// Everything below this offset is durable without the journal. It is the log's entry in the
-    /// directory's `recovery-point-offset-checkpoint`: call [`Log::on_recovery_point_checkpointed`] after
-    /// it was written there.
+    /// Returns the offset below which all records are durable without the journal. It is the log's entry in the
+    /// directory's `recovery-point-offset-checkpoint`: call [`Log::on_recovery_point_checkpointed`] after it was
+    /// written there.
     pub fn recovery_point(&self) -> Offset {
         self.synced_offset
     }
 
-    /// The first offset of the oldest open transaction, or the log end offset if there is none.
-    /// This is the last stable offset if the whole log is committed; a broker uses
-    /// [`Log::last_stable_offset_below`] its high watermark.
+    /// Returns the first offset of the oldest open transaction, or the log end offset if there is none. This is the
+    /// last stable offset if the whole log is committed; a broker instead calls [`Log::last_stable_offset_below`] with
+    /// its high watermark.
     pub fn last_stable_offset(&self) -> Offset {
         let first_open = self.producers.first_open_transaction();
         // The first records of the transaction may be deleted.
@@ -188,29 +188,28 @@ impl Log {
         self.producers.len()
     }
 
-    /// The error that took the log offline, if any.
+    /// Returns the error that took the log offline, if any.
     pub fn offline_error(&self) -> Option<&StorageError> {
         self.offline.as_deref()
     }
 
-    /// Shares the memory for the tail cache with the other logs of the broker.
+    /// Sets the broker-wide memory budget for the cache of recently appended batches.
     pub fn set_cache_budget(&mut self, budget: Arc<CacheBudget>) {
         self.tail.set_budget(budget);
     }
 
-    /// The leader epoch of the last batch, or of a newer leader that has not written anything yet.
+    /// Returns the leader epoch of the last batch, or of a newer leader that has not written anything yet.
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
         self.epochs.latest().map(|entry| entry.epoch)
     }
 
-    /// The leader epoch that wrote `offset`.
+    /// Returns the leader epoch that wrote `offset`.
     pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.epochs.epoch_of(offset)
     }
 
-    /// The largest known epoch at or below `epoch`, and its end offset (KIP-279). For an epoch
-    /// older than all known ones: that epoch with the first known start offset. `None` if no epoch
-    /// is known.
+    /// Returns the largest known epoch at or below `epoch`, and its end offset (KIP-279). If `epoch` is older than all
+    /// known epochs, returns `epoch` and the first known start offset. Returns `None` if no epoch is known.
     pub fn end_offset_for(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.end_offset_for(epoch, self.log_end_offset)
     }
@@ -264,7 +263,8 @@ impl Log {
         self.segments.iter_mut().for_each(Segment::close_file);
     }
 
-    /// Forgets producers that were idle for `producer.id.expiration.ms`, and those above the limit.
+    /// Forgets producers that were idle for `producer.id.expiration.ms`, and the least recently active producers in
+    /// excess of `max_producer_ids`.
     pub fn expire_producers(&mut self, now: WallTime) {
         let config = &self.config;
         self.producers.expire(now, config.producer_id_expiration_ms, config.max_producer_ids);
@@ -277,8 +277,8 @@ impl Log {
         }
     }
 
-    /// Takes the log offline if a change to its files failed. Read errors do not come here: the
-    /// data is still on disk.
+    /// Takes the log offline if a change to its files failed. Do not use this for read errors, because the data is
+    /// still on disk.
     fn take_offline_on_error<T>(&mut self, result: Result<T, StorageError>) -> Result<T, StorageError> {
         // The change has started, so even a transient error leaves it half done.
         let result = result.map_err(StorageError::into_permanent);

@@ -119,9 +119,9 @@ impl Log {
     /// and then syncs them together.
     ///
     /// # Errors
-    /// `CorruptBelowRecoveryPoint` if flushed data is corrupt or missing, `LegacyFormat` for messages
-    /// from before v2 that cannot be converted, `TopicIdMismatch` if the directory belongs to another
-    /// topic, or storage. Nothing is truncated in these cases.
+    /// `CorruptBelowRecoveryPoint` if flushed data is corrupt or missing, `LegacyFormat` for messages from before v2
+    /// that cannot be converted, `TopicIdMismatch` if the directory belongs to another topic, or an I/O error. Nothing
+    /// is truncated in these cases.
     pub fn open_unsynced(
         fs: Arc<dyn FileSystem>,
         directory: PathBuf,
@@ -171,7 +171,7 @@ impl Log {
             listed => listed.context("list", &storage.directory)?,
         };
         let shutdown = check_links(&storage, &entries, shutdown)?;
-        // Many small logs are opened at startup, so files that the listing lacks are not looked up.
+        // Check the directory listing first. This saves a system call for each of the many logs opened at startup.
         let mut caps = if entries.iter().any(|entry| entry.name == CAP_NAME) { read_caps(&storage)? } else { None };
         let checkpointed = recovery_point;
         let recovery_point = recovery_point.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
@@ -207,7 +207,7 @@ impl Log {
         }
         let recovery = loaded.recovery;
         let log = Log::of_segments(storage, loaded, stored_epochs, recovery_point, shutdown, now)?;
-        // The reset log has never been flushed either.
+        // A log that was recreated after an interrupted reset has never been flushed, so it counts as new.
         let is_new = log.is_new || (has_none && shutdown != PreviousShutdown::UncleanSynced);
         let mut log = Log { topic_id, config, caps, is_new, ..log };
         if stored_id.is_none() || log.is_new {
@@ -253,7 +253,8 @@ impl Log {
         let was_scanned = loaded.scanned_from.is_some();
         let is_unsynced = was_scanned && shutdown != PreviousShutdown::UncleanSynced;
         if is_unsynced {
-            // If a power cut removed an epoch from this file, recovery would truncate that epoch's only batch.
+            // Sync the epoch file too. If a power failure dropped an epoch from it, recovery would truncate that
+            // epoch's only batch.
             loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
         } else {
             // Recovery has already synced the truncation of any torn tail.
@@ -267,7 +268,7 @@ impl Log {
             flushed_offset,
             synced_offset: flushed_offset,
             names_changed: u64::from(was_scanned),
-            // Neither the log nor its directory's name is known to have been flushed.
+            // Without a recovery point the log may never have been flushed, so its parent directory needs a sync too.
             is_new: is_unsynced && recovery_point <= 0,
             unsynced_side_files: loaded.side_files,
             epochs,
@@ -317,10 +318,9 @@ impl Log {
     }
 }
 
-/// Creates an empty log. Nothing is synced, because nothing has been acknowledged yet: the first
-/// flush makes the names and small files durable together with the first batches. The recovery
-/// point is limited, because the checkpoint file may still have that of an earlier partition of the
-/// same name.
+/// Creates an empty log. Nothing is synced, because nothing has been acknowledged yet: the first flush makes the names
+/// and small files durable together with the first batches. The recovery point is capped at 0, because the checkpoint
+/// file may still have an entry for an earlier partition of the same name.
 fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: WallTime) -> Result<Log, LogError> {
     let directory = Arc::clone(&storage.directory);
     storage.fs.create_directories(&directory).context("create", &directory)?;
@@ -358,8 +358,8 @@ fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: Topic
 /// Lists the segment files: base offset and length. Removes what a crash left: temporary files,
 /// deleted segments, and indexes without a log file.
 ///
-/// Indexes before the first segment whose own log file is missing show that a segment was lost,
-/// because deleting a segment renames its indexes first.
+/// An index without a log file, below the first segment, means that a segment was lost. An interrupted deletion cannot
+/// leave one, because deletion renames the indexes first.
 fn list_segments(
     storage: &LogStorage,
     entries: &[DirectoryEntry],
@@ -393,8 +393,9 @@ fn list_segments(
     Ok(segments)
 }
 
-/// Fails on a dangling link, which recovery would take for a corrupt file. A linked file may be on
-/// another volume, so a sync of the log directory's volume does not count for this log.
+/// Checks the symbolic links among a log's files. Fails on a dangling link, which recovery would mistake for a corrupt
+/// file. If there are links, returns `Unclean` in place of `UncleanSynced`, because a linked file may be on a volume
+/// that was not synced.
 fn check_links(
     storage: &LogStorage,
     entries: &[DirectoryEntry],

@@ -1,11 +1,10 @@
 //! The small files of a partition's directory except for the epochs: `partition.metadata`, producer
 //! snapshots, and `recovery-point-cap`, which is our own.
 //!
-//! The recovery point is in a file of the log directory that is written only now and then. After a
-//! truncation below it, that file would claim more than the log has, and a torn tail would look
-//! like corruption of flushed data. The truncation therefore first writes `recovery-point-cap`,
-//! which limits the recovery point until the directory's file has been written again. Its second
-//! line limits the log start offset, which is in another file of that kind.
+//! The recovery point is stored in a checkpoint file of the log directory, which is written only periodically. After a
+//! truncation below the recovery point, the checkpoint would be too high, and a torn tail would look like corruption of
+//! flushed data. A truncation therefore first writes `recovery-point-cap`, which caps the recovery point until the next
+//! checkpoint. The file's second entry caps the checkpointed log start offset.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -28,7 +27,7 @@ const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// An empty file beside a segment that is known to be corrupt.
 pub(crate) const CORRUPT_SUFFIX: &str = ".corrupt";
 
-/// The topic id in a partition's directory, if there is one.
+/// Returns the topic id in a partition's directory, if there is one.
 pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Option<TopicId>, LogError> {
     let path = directory.join(TOPIC_ID_NAME);
     let Some(bytes) = read_small(fs, &path)? else { return Ok(None) };
@@ -60,19 +59,18 @@ pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
     storage.directory.join(CAP_NAME)
 }
 
-/// Limits on what the directory's checkpoint files say about this log, because the log was created
-/// or truncated after they were written. They apply until those files are written again.
+/// Upper bounds on this log's offsets in the checkpoint files, which are stale after the log is created or truncated.
+/// The bounds are stored in `recovery-point-cap` and apply until the next checkpoint.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Caps {
     /// The recovery point is at most this.
     pub recovery_point: Offset,
-    /// A checkpointed log start offset is valid up to here, because the records below have not
-    /// changed.
+    /// The highest checkpointed log start offset that is still valid. The records below it have not changed.
     pub log_start: Offset,
 }
 
-/// Reads the limits, if there are any. An unreadable file counts as all 0, which only means that
-/// recovery checks more batches.
+/// Reads `recovery-point-cap`, if it exists. A malformed file caps both offsets at 0, which only makes recovery check
+/// more batches.
 pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageError> {
     let path = cap_path(storage);
     let Some(bytes) = read_small(&*storage.fs, &path)? else { return Ok(None) };
@@ -88,18 +86,18 @@ pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageErr
     }
 }
 
-/// Writes the limits of a new log. The next flush has to sync them.
+/// Writes `recovery-point-cap` for a new log, with both offsets at 0. The next flush must sync the file.
 pub(super) fn write_first_caps(storage: &LogStorage) -> Result<(), StorageError> {
     write_renamed(&*storage.fs, &cap_path(storage), Caps::default().to_string().as_bytes(), false)
 }
 
-/// Writes the limits durably.
+/// Writes `recovery-point-cap` durably.
 pub(super) fn write_caps(storage: &LogStorage, caps: Caps) -> Result<(), StorageError> {
     write_caps_unsynced(storage, caps)?;
     storage.sync_directory()
 }
 
-/// Writes and syncs the limits, but not the file's name.
+/// Writes and syncs `recovery-point-cap`. The caller must sync the directory.
 pub(super) fn write_caps_unsynced(storage: &LogStorage, caps: Caps) -> Result<(), StorageError> {
     write_renamed(&*storage.fs, &cap_path(storage), caps.to_string().as_bytes(), true)
 }
@@ -116,8 +114,8 @@ pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     if all_digits { digits.parse().ok() } else { None }
 }
 
-/// Whether an entry of a replica's directory is a file that Raftsman or Kafka has written. Other
-/// files are never removed by name: the directory may be the target of a symbolic link.
+/// Returns whether an entry of a replica's directory is a file that Raftsman or Kafka has written. Other files are
+/// never removed by name: the directory may be the target of a symbolic link.
 pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     let mut name = entry.name.as_str();
     let states = [TEMPORARY_SUFFIX, ".deleted", ".cleaned", ".swap"];
@@ -146,19 +144,19 @@ pub(super) fn write_snapshot(
     write_renamed(&*storage.fs, &path, &encode_snapshot(producers, offset, seal), false)
 }
 
-/// The snapshot as of `offset`; `None` if it is missing or unreadable.
+/// Returns the snapshot as of `offset`. Returns `None` if it is missing or unreadable.
 pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
     let bytes = read_small(&*storage.fs, &snapshot_path(storage, offset))?;
     Ok(bytes.and_then(|bytes| decode_snapshot(&bytes, offset).ok()))
 }
 
-/// Whether there is a snapshot file for `offset`, readable or not.
+/// Returns whether there is a snapshot file for `offset`, readable or not.
 pub(super) fn has_snapshot(storage: &LogStorage, offset: Offset) -> Result<bool, StorageError> {
     let path = snapshot_path(storage, offset);
     storage.fs.exists(&path).context("check", &path)
 }
 
-/// Offsets of the existing snapshots, in ascending order.
+/// Returns the offsets of the existing snapshots, in ascending order.
 pub(super) fn list_snapshots(storage: &LogStorage) -> Result<Vec<Offset>, StorageError> {
     Ok(snapshots_among(&storage.fs.list(&storage.directory).context("list", &storage.directory)?))
 }
@@ -175,7 +173,7 @@ pub(super) fn remove_snapshot(storage: &LogStorage, offset: Offset) -> Result<()
     remove_if_exists(&*storage.fs, &snapshot_path(storage, offset))
 }
 
-/// The newest readable snapshot at or below `limit`. Removes unreadable ones.
+/// Returns the newest readable snapshot at or below `limit`. Removes unreadable ones.
 pub(super) fn load_snapshot(
     storage: &LogStorage,
     snapshots: &[Offset],
@@ -197,11 +195,12 @@ pub(super) fn load_snapshot(
 
 impl Log {
     /// Call this after writing `recovery_point`, as returned by [`Log::recovery_point`], to
-    /// `recovery-point-offset-checkpoint`. Removes the limits that an earlier truncation set. A
-    /// value from before the truncation is recognised and changes nothing.
+    /// `recovery-point-offset-checkpoint`. Removes the `recovery-point-cap` file, which is no longer needed. Does
+    /// nothing if `recovery_point` is above the current recovery point, because the checkpoint then predates a
+    /// truncation.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then the limits stay until the
+    /// An I/O error. The log goes offline, unless the error is transient: then `recovery-point-cap` stays until the
     /// next call.
     pub fn on_recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
         self.check_online()?;

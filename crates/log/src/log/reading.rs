@@ -38,13 +38,13 @@ struct ReadState {
     remaining_bytes: usize,
     upto: Offset,
     at_least_one: bool,
-    /// There is nothing to read within the limits.
+    /// Whether there is nothing to read within the requested offset and size limits.
     is_over: bool,
 }
 
 impl ReadState {
-    /// How many of `bytes`, which start with a batch, to return: whole batches within the limits.
-    /// Also returns whether the read ends there.
+    /// Returns the total size of the leading whole batches in `bytes` that fit the read's limits, and whether the read
+    /// is complete.
     fn take(&mut self, bytes: &[u8]) -> (usize, bool) {
         let mut taken = 0;
         while let Ok(header) = BatchHeader::parse(&bytes[taken..]) {
@@ -80,8 +80,8 @@ impl Log {
     /// Recent appends come from memory. Batches from disk are checked, so that corrupt data is never returned.
     ///
     /// # Errors
-    /// `OutOfRange` if `from` is outside the log (its end is inside), `Corrupt` if the batch at `from` is not
-    /// the one that was written (valid batches before a corrupt one are returned first), or storage.
+    /// `OutOfRange` if `from` is below the log start offset or above the log end offset, `Corrupt` if the batch at
+    /// `from` is corrupt, or an I/O error. If a later batch is corrupt, the valid batches before it are returned.
     pub fn read(
         &self,
         from: Offset,
@@ -93,9 +93,9 @@ impl Log {
         self.read_even_offline(from, max_bytes, upto, at_least_one)
     }
 
-    /// Like [`Log::read`], for a thread that must not wait for a disk. If any of the bytes are not
-    /// in memory, nothing is read and they are returned as a [`ColdRead`]: load them on another
-    /// thread, without the log, and repeat the read.
+    /// Like [`Log::read`], for a thread that must not wait for a disk. If any of the bytes are not in memory, nothing
+    /// is read and they are returned as a [`ColdRead`]: load them on another thread, without the log's lock, and repeat
+    /// the read.
     ///
     /// # Errors
     /// As for [`Log::read`].
@@ -114,7 +114,7 @@ impl Log {
         self.storage.without_waiting(|storage| self.read_segments(storage, from, &mut reading).map(|()| reading.data))
     }
 
-    /// Reads even if the log is offline. For checking invariants, not for serving data.
+    /// Reads even if the log is offline. Use this only to check invariants, never to serve data.
     ///
     /// # Errors
     /// As for [`Log::read`].
@@ -153,8 +153,8 @@ impl Log {
         Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
     }
 
-    /// Reads from the tail cache; false if `from` is not in it. Data of sealed segments is always read
-    /// from the file, so that corruption is noticed early and not after a restart.
+    /// Reads from the tail cache. Returns false if `from` is not in it. Data of sealed segments is always read from the
+    /// file, so that corruption is noticed early and not after a restart.
     fn read_cached(&self, from: Offset, reading: &mut ReadState) -> bool {
         if self.segments.last().is_some_and(|active| from < active.base_offset) {
             return false;
@@ -207,7 +207,7 @@ impl Log {
         else {
             return Ok(false);
         };
-        // A batch that reaches beyond its segment is corrupt, so it is checked below.
+        // Stop at `upto`, unless the batch ends beyond its segment. That is corruption, which is reported below.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
         }
@@ -216,7 +216,7 @@ impl Log {
             wanted = wanted.max(header.size_in_bytes());
         } else if reading.data.is_empty() && header.size_in_bytes() > wanted {
             reading.data.oversized_bytes = Some(header.size_in_bytes());
-            // A header that is not plausible is checked below.
+            // Return early only if the header is plausible. Otherwise the checks below look for corruption.
             if offset_is_confirmed && header.size_in_bytes() as u64 <= segment.size - position {
                 return Ok(true);
             }
@@ -242,7 +242,7 @@ impl Log {
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }
             let (taken, done) = reading.take(&block[..good]);
-            // Memory limits count what is returned, so a small part must not keep the whole block.
+            // Copy a small result: a slice would keep the whole block alive, but memory limits count only the slice.
             let is_small_part = taken < block.len() / 2;
             reading.push(if is_small_part { Bytes::copy_from_slice(&block[..taken]) } else { block.slice(..taken) });
             position += taken as u64;
@@ -262,8 +262,8 @@ impl Log {
     }
 }
 
-/// The first batch at or after `from` in a segment that ends at `end`. Checks that a gap before it is not
-/// the result of corruption.
+/// Returns the first batch at or after `from` in a segment that ends at `end`. Checks that a gap before it is not the
+/// result of corruption.
 fn find_first(
     storage: &LogStorage,
     segment: &Segment,
@@ -284,7 +284,7 @@ fn find_first(
     Ok(found)
 }
 
-/// Size of the batches in `bytes` that end before `offset`.
+/// Returns the size of the batches in `bytes` that end before `offset`.
 fn bytes_before(bytes: &Bytes, offset: Offset) -> usize {
     let mut skipped = 0;
     while let Ok(header) = BatchHeader::parse(&bytes[skipped..]) {

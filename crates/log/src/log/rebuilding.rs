@@ -17,7 +17,7 @@ impl Log {
     /// makes them durable.
     ///
     /// # Errors
-    /// `Corrupt` if the batches are corrupt, or storage. The log stays online.
+    /// `Corrupt` if the batches are corrupt, or an I/O error. The log stays online.
     pub fn rebuild_indexes(&mut self, base_offset: Offset) -> Result<(), ReadError> {
         self.check_online()?;
         let Ok(i) = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset) else {
@@ -43,7 +43,7 @@ impl Log {
     /// where they are missing or corrupt. Returns the number of rewrites. The next flush makes them durable.
     ///
     /// # Errors
-    /// `Corrupt` if the batches that a file is derived from are corrupt, or storage.
+    /// `Corrupt` if the batches that a file is derived from are corrupt, or an I/O error.
     pub fn restore_side_files(&mut self) -> Result<usize, ReadError> {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);

@@ -7,9 +7,9 @@ use crate::error::ReadError;
 use crate::storage::LogStorage;
 
 impl Log {
-    /// When the record at `offset` was written: the timestamp of its batch, in milliseconds since
-    /// 1970, or -1 if it has none. Deleted and compacted records have the time of the next batch.
-    /// `None` if the batch is not among the recent ones that are kept in memory.
+    /// Returns the timestamp of the batch that contains `offset`, in milliseconds since 1970, or -1 if it has none.
+    /// Deleted and compacted records have the time of the next batch. Returns `None` if the batch is not among the
+    /// recent ones that are kept in memory.
     pub fn recent_time_of(&self, offset: Offset) -> Option<i64> {
         let (_, _, bytes) = self.tail.appends_from(offset)?.next()?;
         let mut position = 0;
@@ -22,18 +22,18 @@ impl Log {
         None
     }
 
-    /// Like [`Log::recent_time_of`] for any record, from the log's files. `None` if there is no batch
-    /// from this offset on. May wait for the disk.
+    /// Like [`Log::recent_time_of`] for any record, from the log's files. Returns `None` if there is no batch from this
+    /// offset on. May wait for the disk.
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn time_of(&self, offset: Offset) -> Result<Option<i64>, ReadError> {
         self.check_online()?;
         self.find_time(&self.storage, offset)
     }
 
-    /// Like [`Log::time_of`], but returns what is not in memory as [`Log::read_without_waiting`]
-    /// does.
+    /// Like [`Log::time_of`], but returns a [`ColdRead`] instead of blocking on the disk; see
+    /// [`Log::read_without_waiting`].
     ///
     /// # Errors
     /// As for [`Log::time_of`].
@@ -55,7 +55,7 @@ impl Log {
 }
 
 fn time_of(header: &BatchHeader) -> i64 {
-    // The base timestamp of a compacted batch is when its tombstones may be deleted.
+    // If compaction has set a delete horizon, `base_timestamp` holds that horizon instead of a record's timestamp.
     if header.has_delete_horizon() || header.is_log_append_time() {
         header.max_timestamp
     } else {

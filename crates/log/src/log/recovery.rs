@@ -16,7 +16,7 @@ use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// Progress is reported whenever this much was checked.
+/// Recovery reports its progress each time it has checked this many bytes.
 const PROGRESS_BYTES: u64 = 1 << 20;
 
 /// The work that was necessary to open a log.
@@ -42,7 +42,7 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) clean_shutdown: bool,
     pub(super) recovery_point: Offset,
-    /// The recovery point in the directory's checkpoint file, without the log's own limit.
+    /// The recovery point in the directory's checkpoint file, before `recovery-point-cap` is applied.
     pub(super) checkpointed: Offset,
     pub(super) now: WallTime,
     /// Called now and then with the number of bytes checked since the last call.
@@ -50,10 +50,11 @@ pub(super) struct SegmentLoader<'a> {
     pub(super) keeping: Keeping<'a>,
 }
 
-/// What opening a log keeps of corrupt files.
+/// Options for preserving corrupt data when a log is opened.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Keeping<'a> {
-    /// Whether a sealed segment with corrupt or missing flushed batches is marked instead of being an error.
+    /// Whether a sealed segment with corrupt or missing flushed batches is marked for repair instead of failing the
+    /// open.
     pub(super) corrupt_segments: bool,
     /// Whether a corrupt batch after the recovery point is treated as flushed, unless it may be a torn write.
     pub(super) written_batches: bool,
@@ -67,7 +68,7 @@ struct SegmentScan {
     end: WalkEnd,
     next_offset: Offset,
     epochs: Vec<(LeaderEpoch, Offset)>,
-    /// Includes the comparison for the previous segments.
+    /// The leader epoch comparison, accumulated over this segment and the previous ones.
     epoch_comparison: EpochComparison,
     is_transactional: bool,
     has_producers: bool,
@@ -89,9 +90,8 @@ pub(super) struct LoadedSegments {
 }
 
 impl SegmentLoader<'_> {
-    /// Loads all `files`, given as base offset and length. After a clean shutdown a log ends at its
-    /// recovery point. If it does not, one of the two is wrong, and the batches are scanned as
-    /// after a crash.
+    /// Loads all `files`, given as base offset and length. After a clean shutdown a log ends at its recovery point. If
+    /// it does not, either the log or the checkpoint is wrong, and the batches are scanned as after a crash.
     pub(super) fn load(&self, files: &BTreeMap<Offset, u64>) -> Result<LoadedSegments, LogError> {
         if !self.clean_shutdown {
             return self.load_all(files);
@@ -148,8 +148,8 @@ impl SegmentLoader<'_> {
         Ok(loaded)
     }
 
-    /// Whether a segment with this base offset may follow the loaded ones. If not, it is removed
-    /// with all later ones, unless that would remove flushed data, which is an error.
+    /// Returns whether a segment with this base offset may follow the loaded ones. If not, it is removed with all later
+    /// ones, unless that would remove flushed data, which is an error.
     fn continues(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, LogError> {
         let end = loaded.log_end_offset;
         if base_offset == end || (base_offset > end && self.gap_is_from_compaction(loaded, base_offset)?) {
@@ -161,7 +161,7 @@ impl SegmentLoader<'_> {
         Ok(false)
     }
 
-    /// Whether flushed batches are missing between the loaded segments and the one at `base_offset`.
+    /// Returns whether flushed batches are missing between the loaded segments and the one at `base_offset`.
     fn lacks_end(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
         let end = loaded.log_end_offset;
         Ok(end < base_offset.min(self.recovery_point) && !self.gap_is_from_compaction(loaded, base_offset)?)
@@ -189,14 +189,14 @@ impl SegmentLoader<'_> {
         Ok(())
     }
 
-    /// Whether compaction can have left the gap between the newest loaded segment and the one at
-    /// `base_offset`. Our compaction leaves no gaps between segments. Kafka's does, and its
-    /// snapshots have no seal.
+    /// Returns whether compaction can have left the gap between the newest loaded segment and the one at `base_offset`.
+    /// Our compaction leaves no gaps between segments. Kafka's does, and is recognized by a producer snapshot without
+    /// our trailer (`seal`).
     fn gap_is_from_compaction(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
         if let Some(snapshot) = read_snapshot(self.storage, base_offset)? {
             return Ok(snapshot.seal.is_none());
         }
-        // A snapshot without content was lost in the same power cut as the end of the segment.
+        // An unreadable snapshot suggests a power failure, which also lost the end of the segment.
         if base_offset > self.recovery_point && has_snapshot(self.storage, base_offset)? {
             return Ok(false);
         }
@@ -245,7 +245,7 @@ impl SegmentLoader<'_> {
             end_is_certain: next_base.is_some(),
             next_epoch: None,
             epochs: match (self.epochs, loaded.segments.last()) {
-                // If the previous batch contradicts the file, too, the file is wrong.
+                // Ignore the epoch file if the last batch of the previous segment already contradicts it.
                 (Some(epochs), Some(last)) if !agrees_at(self.storage, epochs, last, base_offset - 1)? => None,
                 (epochs, _) => epochs,
             },
@@ -327,7 +327,8 @@ impl SegmentLoader<'_> {
         Ok(whole)
     }
 
-    /// The end of the records that may be acknowledged, if they include the invalid batch at `offset`.
+    /// Returns the end offset of the possibly acknowledged records if the invalid batch at `offset` is among them.
+    /// Returns `None` if the log may be truncated at that batch.
     fn protected_end(
         &self,
         path: &Path,
@@ -381,7 +382,7 @@ impl SegmentLoader<'_> {
                         (self.checked)(passed - std::mem::replace(&mut reported, passed));
                     }
                     if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                        // Batches that compaction removed just before may have had this epoch.
+                        // Start at the previous batch's end: batches removed by compaction may have had this epoch.
                         epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
                     }
                     expected = header.next_offset();
@@ -406,8 +407,8 @@ impl SegmentLoader<'_> {
         }
     }
 
-    /// Removes segments that overlap with their predecessor, where another segment continues that
-    /// predecessor. Normal operation never produces such segments.
+    /// Removes segments that overlap the preceding segment, when another segment begins at that segment's end. Normal
+    /// operation never produces such segments.
     fn remove_overlapping(
         &self,
         loaded: &mut LoadedSegments,
@@ -423,14 +424,14 @@ impl SegmentLoader<'_> {
     }
 
     fn remove_later_segments(&self, loaded: &mut LoadedSegments, rest: &[(Offset, u64)]) -> Result<(), StorageError> {
-        // Newest first, so that a crash in between leaves no gap.
+        // Remove the newest segment first, so that a crash leaves no gap.
         for (base_offset, length) in rest {
             keep_truncated(self.storage, self.keeping.truncated_in, *base_offset, None)?;
             Segment::unread(self.storage, *base_offset, *length, self.now).remove(self.storage)?;
             loaded.recovery.truncated_bytes += length;
             loaded.recovery.removed_segments += 1;
         }
-        // A truncation between two segments can happen even if both were trusted.
+        // Treat the log as scanned: it can be truncated between two segments even if neither was scanned.
         loaded.scanned_from.get_or_insert(loaded.log_end_offset);
         Ok(())
     }

@@ -9,12 +9,12 @@ use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Renames this log's directory to `directory` and makes this log the successor of `original`, whose
-    /// records it must all have. This log also inherits the state that the records do not show: leader epochs
-    /// without records, and producers whose batches are deleted. Durable after the next flush.
+    /// Renames this log's directory to `directory` and makes this log replace `original`, of which it must be a
+    /// complete copy. This log also inherits the state that the records do not show: leader epochs without records, and
+    /// producers whose batches are deleted. Durable after the next flush.
     ///
     /// # Errors
-    /// Storage. The original is unchanged and can still be used.
+    /// An I/O error. The original is unchanged and can still be used.
     pub fn take_over(&mut self, original: &Log, directory: PathBuf) -> Result<(), LogError> {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
@@ -33,7 +33,7 @@ impl Log {
         self.epoch_file = Arc::new(EpochFile::new(&directory));
         self.storage = LogStorage::new(fs, directory);
         self.names_changed += 1;
-        // The name of the directory has to be synced.
+        // Make the next flush sync the parent directory, so that the rename is durable.
         self.is_new = true;
         // Until the rename is synced, a crash brings the original back.
         self.flushed_offset = self.flushed_offset.min(original.synced_offset);

@@ -16,18 +16,19 @@ use crate::repair::{CopiedRange, KnownTransactions, RepairTarget, RepairedSegmen
 use crate::segment::Segment;
 
 impl Log {
-    /// The base offsets of the segments that were found to be corrupt when the log was opened.
+    /// Returns the base offsets of the segments that were found to be corrupt when the log was opened.
     pub fn incomplete_segments(&self) -> impl Iterator<Item = Offset> {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
     }
 
-    /// Like [`Log::incomplete_segments`], with the segments whose repair an earlier process has begun.
+    /// Like [`Log::incomplete_segments`], but also returns the segments whose repair an earlier process has begun.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
         let corrupt = self.segments.iter().filter(|segment| segment.is_incomplete || segment.is_marked_corrupt);
         corrupt.map(|segment| segment.base_offset)
     }
 
-    /// Notes which segments are marked as corrupt, and removes the marks of those that are gone.
+    /// Flags each segment that has a `.corrupt` marker file, and removes the marker files of segments that no longer
+    /// exist.
     pub(super) fn restore_corruption_marks(&mut self, entries: &[DirectoryEntry]) -> Result<(), StorageError> {
         for entry in entries {
             let Some(base_offset) = base_offset_of(&entry.name, CORRUPT_SUFFIX) else { continue };
@@ -40,23 +41,23 @@ impl Log {
         Ok(())
     }
 
-    /// The base offset of the segment that has an offset, if any.
+    /// Returns the base offset of the segment that contains `offset`, if any.
     pub fn segment_of(&self, offset: Offset) -> Option<Offset> {
         let index = self.segments.partition_point(|segment| segment.base_offset <= offset).checked_sub(1)?;
         (offset < self.log_end_offset).then(|| self.segments[index].base_offset)
     }
 
-    /// Starts to examine the segment with this base offset, and rolls it if it is the active one.
-    /// `None` if there is no such segment with records.
+    /// Starts to examine the segment with this base offset, and rolls it if it is the active one. Returns `None` if
+    /// there is no such segment with records.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient.
+    /// An I/O error. The log goes offline, unless the error is transient.
     pub fn begin_repair(&mut self, base_offset: Offset, now: WallTime) -> Result<Option<SegmentRepair>, LogError> {
         self.check_online()?;
         let found = self.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset);
         let Some(index) = found.ok().filter(|_| base_offset < self.log_end_offset) else { return Ok(None) };
         let path = self.segments[index].path(&self.storage);
-        // The roll and the flush need a file, even if this one has been removed.
+        // Recreate the segment file if it is missing, because the roll and the flush need it.
         self.storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
         if index + 1 == self.segments.len() {
             let rolled = self.roll(self.log_end_offset, now);
@@ -93,8 +94,8 @@ impl Log {
         }
     }
 
-    /// Tells a repair which records have been deleted meanwhile. Returns false if its segment has
-    /// changed, so that it has to begin again.
+    /// Updates `repair` with the current log start offset, so that it skips deleted records. Returns false if the
+    /// segment has changed, in which case the repair must restart.
     pub fn update_repair(&self, repair: &mut SegmentRepair) -> bool {
         repair.target.log_start_offset = self.log_start_offset;
         repair.drop_settled();
@@ -115,7 +116,7 @@ impl Log {
     /// changed since the repair began.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then it has the old segment.
+    /// An I/O error. The log goes offline, unless the error is transient: then the log keeps the old segment.
     pub fn swap_repaired(&mut self, repair: &SegmentRepair, mut repaired: RepairedSegment) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(index) = self.index_of(repair) else { return Ok(false) };
@@ -141,7 +142,7 @@ impl Log {
         rebuilds_transactions: bool,
     ) -> Result<(), StorageError> {
         let storage = self.storage.clone();
-        // Flushes and compactions that are under way refer to the old file.
+        // Invalidate running flushes and compactions, because they refer to the old file.
         self.generation += 1;
         // Remove the indexes first, so that after a crash they are rebuilt for whichever segment file is in place.
         let [offset_index, time_index, _] = segment.index_paths(&storage);
@@ -176,7 +177,7 @@ impl Log {
         let batches = bytes::Bytes::from(read.chunks.concat());
         let offsets = match first_base(&batches) {
             Some(base_offset) => base_offset.min(from)..read.next_offset,
-            // Only the next batch can prove that the offsets are unused.
+            // No batch was read. Report the offsets as a gap only as far as the next batch's base offset proves it.
             None => {
                 let next = self.read(from, 1, self.log_end_offset, true)?;
                 from..next.chunks.first().and_then(|chunk| first_base(chunk)).unwrap_or(from).min(upto)
@@ -185,11 +186,11 @@ impl Log {
         Ok((!offsets.is_empty()).then_some(CopiedRange { offsets, batches }))
     }
 
-    /// Keeps the batches from about `offset` on in a new directory, durably, before they are
-    /// truncated. Whole segments are linked where the file system allows it.
+    /// Durably copies the batches from about `offset` on into a new directory, as a backup before a truncation. Whole
+    /// segments are hard-linked if the file system supports it.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn copy_tail(&mut self, offset: Offset, directory: &Path, now: WallTime) -> Result<(), LogError> {
         self.flush(now)?;
         let fs = &*self.storage.fs;
@@ -198,7 +199,7 @@ impl Log {
         for segment in &self.segments[first..] {
             let from = segment.path(&self.storage);
             let to = directory.join(from.file_name().unwrap_or_default());
-            // The segment with `offset` is truncated in place, which a link would not survive.
+            // Copy the segment that contains `offset`. It is truncated in place, which would also truncate a hard link.
             if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
                 let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
                 let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;

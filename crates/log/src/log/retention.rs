@@ -25,16 +25,16 @@ pub struct SegmentSpan {
     pub end: Offset,
     /// The size of the span. Includes up to one index interval of earlier batches.
     pub bytes: u64,
-    /// The time that retention counts from.
+    /// The timestamp from which retention measures the segment's age, in ms since 1970.
     pub newest_ms: i64,
     pub is_active: bool,
 }
 
 impl Log {
-    /// The segments that have records from `offset` on, the oldest first.
+    /// Returns the segments that have records from `offset` on, the oldest first.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn spans_from(&self, offset: Offset) -> Result<Vec<SegmentSpan>, ReadError> {
         self.check_online()?;
         let offset = offset.max(self.log_start_offset);
@@ -63,8 +63,8 @@ impl Log {
     /// [`SEGMENTS_PER_STEP`] segments, because more may be due.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then the log start offset has
-    /// moved, and the next call removes the remaining files.
+    /// An I/O error. The log goes offline, unless the error is transient: then the log start offset has moved, and the
+    /// next call removes the remaining files.
     pub fn delete_old_segments(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, LogError> {
         self.check_online()?;
         let deleted = self.delete_due(upto, now);
@@ -75,8 +75,8 @@ impl Log {
     /// copied to object storage before retention can remove it. Returns whether it did.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then the active segment stays,
-    /// and retention still works.
+    /// An I/O error. The log goes offline, unless the error is transient: then the active segment stays, and retention
+    /// still works.
     pub fn roll_if_due(&mut self, now: WallTime) -> Result<bool, LogError> {
         self.check_online()?;
         let config = std::sync::Arc::clone(&self.config);
@@ -101,8 +101,8 @@ impl Log {
         let (mut due, expired) = self.count_due(upto, now)?;
         if due == self.segments.len() {
             match self.roll(self.log_end_offset, now) {
-                // Lack of disk space or file descriptors must not prevent the deletion of the other
-                // segments, which frees some.
+                // If the roll fails for lack of disk space or file descriptors, keep the active segment but delete the
+                // older ones, which frees those resources.
                 Err(error) if error.is_transient() => due -= 1,
                 rolled => rolled?,
             }
@@ -123,7 +123,7 @@ impl Log {
         Ok(deleted)
     }
 
-    /// The number of oldest segments to remove, and how many of them are too old.
+    /// Returns the number of oldest segments to remove, and how many of them are too old.
     fn count_due(&self, upto: Offset, now: WallTime) -> Result<(usize, usize), StorageError> {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
@@ -136,8 +136,8 @@ impl Log {
                 break;
             }
             let too_old = self.is_too_old(segment, now)?;
-            // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the others
-            // are enough.
+            // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the remaining segments still
+            // reach that size.
             let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64;
             if !too_old && !too_much {
                 break;
@@ -154,22 +154,22 @@ impl Log {
             return Ok(false);
         }
         let mut newest = segment.newest(&self.storage)?;
-        // A timestamp in the future must not keep a copied segment on the disk (KAFKA-20609).
+        // A timestamp in the future must not keep a tiered segment on the local disk (KAFKA-20609).
         if self.config.is_tiered && newest > now.0 {
             newest = segment.modified(&self.storage)?;
         }
         Ok(now.0.saturating_sub(newest) > self.config.retention_ms)
     }
 
-    /// Whether segments below the log start offset wait for [`Log::delete_segments_below_start`].
+    /// Returns whether segments below the log start offset wait for [`Log::delete_segments_below_start`].
     pub fn has_segments_below_start(&self) -> bool {
         self.segments.get(1).is_some_and(|second| second.base_offset <= self.log_start_offset)
     }
 
-    /// Removes the next [`SEGMENTS_PER_STEP`] segments that stayed when the log start offset moved.
+    /// Deletes up to [`SEGMENTS_PER_STEP`] of the remaining segments below the log start offset.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient.
+    /// An I/O error. The log goes offline, unless the error is transient.
     pub fn delete_segments_below_start(&mut self, now: WallTime) -> Result<(), LogError> {
         self.check_online()?;
         let removed = self.remove_segments_below_start(now);

@@ -18,14 +18,15 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::ScrubbedFiles;
 
 const BLOCK_BYTES: usize = 64 << 10;
-/// A larger batch is read only if another one follows it, so that a corrupt length cannot exhaust the memory.
+/// A batch above this size is read only after checking that another batch follows it, so that a corrupt length cannot
+/// exhaust memory.
 const TRUSTED_BATCH_BYTES: usize = 16 << 20;
 
 /// One segment as it was when [`Log::begin_scrub`] was called. The verdict means nothing if the log
 /// has been truncated, or the segment replaced, since then.
 #[derive(Debug)]
 pub struct SegmentScrub {
-    /// From the segment's base offset to that of the next segment, or to the log end offset.
+    /// The offsets from the segment's base offset to that of the next segment, or to the log end offset.
     pub offsets: Range<Offset>,
     pub is_active: bool,
     size: u64,
@@ -37,11 +38,11 @@ pub struct SegmentScrub {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScrubVerdict {
     Intact,
-    /// The visitor has ended the scrub.
+    /// The `visit` callback stopped the scrub early.
     Stopped,
     /// The batches are intact, but this index is missing or contradicts them.
     WrongIndex(PathBuf),
-    /// The segment is missing, truncated or has an invalid batch, as this text says.
+    /// The segment is missing, truncated or has an invalid batch. The string describes the problem.
     Corrupt(String),
 }
 

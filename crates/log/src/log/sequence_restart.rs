@@ -1,7 +1,7 @@
 //! Producers that restart their sequence numbers in an undeleted topic.
 //!
-//! Clients count sequences by topic name. A topic that is undeleted under another name is new to
-//! them, but its log remembers their batches, and would discard the new ones as duplicates.
+//! Clients track sequence numbers by topic name, so they restart at 0 if a topic is undeleted under another name. The
+//! log still has their old producer state, and would discard the new batches as duplicates.
 
 use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
 use raftsman_types::{LeaderEpoch, Offset};
@@ -15,7 +15,7 @@ impl Log {
     /// batch with the same records counts as a duplicate.
     ///
     /// # Errors
-    /// Storage, or `OutOfOrderSequence` for new records with a used sequence other than 0.
+    /// An I/O error, or `OutOfOrderSequence` for new records with a used sequence other than 0.
     pub fn allow_sequence_restart(
         &mut self,
         batch: &[u8],
@@ -44,7 +44,7 @@ impl Log {
         Ok(())
     }
 
-    /// Whether the batch at `offset` has the same records as `batch`. `None` if the stored batch is
+    /// Returns whether the batch at `offset` has the same records as `batch`. Returns `None` if the stored batch is
     /// deleted, compacted or corrupt.
     fn has_records_of(&self, offset: Offset, header: &BatchHeader, batch: &[u8]) -> Result<Option<bool>, AppendError> {
         let stored = match self.read(offset, 1, self.log_end_offset, true) {
@@ -57,7 +57,8 @@ impl Log {
         {
             return Ok(None);
         }
-        // Some clients set new timestamps in a retry. At sequence 0, a duplicate is better than a loss.
+        // Ignore timestamps, because some clients change them in a retry. Sequence 0 is the exception: the batch may be
+        // new, and a duplicate is better than a lost batch.
         let ignores_time = header.base_sequence != 0;
         if !ignores_time && !earlier.is_log_append_time() && earlier.base_timestamp != header.base_timestamp {
             return Ok(Some(false));

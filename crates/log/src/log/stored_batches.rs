@@ -8,11 +8,11 @@ use crate::epoch_cache::EpochCache;
 use crate::error::{ReadError, StorageError};
 use crate::fs::{File, read_full_at};
 
-/// Checks batches read from a segment: their CRC, and their offset and leader epoch, which the CRC
-/// does not cover, against the neighbouring batches and the epochs of the log.
+/// Validates batches read from a segment. The CRC does not cover a batch's offset and leader epoch, so these are
+/// checked against the neighbouring batches and the log's epoch cache.
 pub(super) struct StoredBatches<'a> {
     pub(super) file: &'a dyn File,
-    /// Called only for errors.
+    /// Builds the segment's path. It is called only to report an error.
     pub(super) path: &'a dyn Fn() -> PathBuf,
     pub(super) epochs: &'a EpochCache,
     pub(super) size: u64,
@@ -20,13 +20,13 @@ pub(super) struct StoredBatches<'a> {
     pub(super) end: Offset,
     /// The lowest offset at which the next batch may begin.
     pub(super) expected: Offset,
-    /// Whether a batch that begins at `expected` is known to belong there.
+    /// Whether `expected` is known to be correct, rather than taken from an unverified batch header.
     pub(super) offset_is_confirmed: bool,
 }
 
 impl StoredBatches<'_> {
-    /// Checks a block that was read at `position` and begins with a batch. Returns the size of the
-    /// valid batches and the error after them, unless the block just ends.
+    /// Checks a block that was read at `position` and begins with a batch. Returns the size of the valid batches and,
+    /// if a corrupt batch follows them, its error.
     pub(super) fn check(&mut self, block: &Bytes, position: u64) -> Result<(usize, Option<ReadError>), StorageError> {
         let mut good = 0;
         while block.len() - good >= BATCH_HEADER_BYTES {
@@ -74,7 +74,7 @@ impl StoredBatches<'_> {
         Ok(())
     }
 
-    /// The base offset of the next batch, or of the next segment.
+    /// Returns the base offset of the next batch, or of the next segment.
     fn next_base(&self, block: &Bytes, in_block: usize, position: u64) -> Result<Offset, StorageError> {
         if position >= self.size {
             return Ok(self.end);
@@ -90,8 +90,8 @@ impl StoredBatches<'_> {
         Ok(Offset::from_be_bytes(base))
     }
 
-    /// The error for a file that ends at `position` although more was written, with `available`
-    /// bytes of the next batch.
+    /// Returns the error for a segment file that is shorter than expected: only `available` bytes of the batch at
+    /// `position` exist.
     pub(super) fn truncated(&self, position: u64, available: usize) -> ReadError {
         self.corrupt(position, BatchError::Truncated { needed: (self.size - position) as usize, available })
     }

@@ -21,11 +21,11 @@ fn is_unfinished(entry: &DirectoryEntry) -> bool {
     (entry.name.ends_with(".swap") || entry.name.ends_with(".cleaned")) && is_replica_file(entry)
 }
 
-/// Finishes announced swaps and removes incomplete ones, based on a listing of the directory. Call
-/// this before reading any other file. Returns the new listing.
+/// Swaps in complete `.swap` segments and removes incomplete compaction output, based on a listing of the directory.
+/// Call this before reading any other file. Returns the new listing.
 ///
 /// # Errors
-/// `CorruptBelowRecoveryPoint` for an incomplete segment whose originals are gone, or storage.
+/// `CorruptBelowRecoveryPoint` for an incomplete segment whose originals are gone, or an I/O error.
 pub(super) fn finish_swaps(
     storage: &LogStorage,
     entries: Vec<DirectoryEntry>,
@@ -77,7 +77,7 @@ pub(super) fn finish_swaps(
     Ok(storage.fs.list(&storage.directory).context("list", &storage.directory)?)
 }
 
-/// Whether a compacted segment is empty because Kafka's cleaner has kept none of its batches.
+/// Returns whether a compacted segment is empty because Kafka's cleaner has kept none of its batches.
 fn is_emptied_by_kafka(
     storage: &LogStorage,
     entries: &[DirectoryEntry],
@@ -100,7 +100,7 @@ struct InvalidSegment {
     reason: String,
 }
 
-/// The end offset of a complete segment.
+/// Validates a `.log.swap` file. Returns its end offset, or where and why it is invalid.
 fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offset, InvalidSegment>, LogError> {
     let path = swap_path(storage, base_offset);
     let file = storage.fs.open(&path, OpenMode::Read).context("open", &path)?;
@@ -118,7 +118,7 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
         scanner.advance(message.size_in_bytes);
     };
     Ok(match walked.problem {
-        // Even a segment without records has the header of its last batch.
+        // An empty file is invalid, because compaction always keeps at least the header of the last batch.
         None if end == base_offset => {
             Err(InvalidSegment { position: 0, offset: end, reason: "it is empty".to_owned() })
         }
@@ -127,8 +127,8 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     })
 }
 
-/// Checks the end of a compacted segment. Compaction replaces only whole sealed segments, so another segment
-/// must follow. Only Kafka's cleaner, whose snapshots have no seal, may leave a gap before the next segment.
+/// Checks the end of a compacted segment. Compaction replaces only whole sealed segments, so another segment must
+/// follow. Only Kafka's cleaner, whose snapshots lack our trailer (`seal`), may leave a gap before the next segment.
 fn ends_where_another_begins(
     storage: &LogStorage,
     end: Offset,

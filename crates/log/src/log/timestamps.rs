@@ -12,10 +12,10 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::{LOOKUP_BLOCK_BYTES, Segment};
 use crate::storage::LogStorage;
 
-/// Offset, timestamp and leader epoch.
+/// A record's offset, timestamp and leader epoch.
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
-/// A segment as ListOffsets before Kafka 0.10.1 returns it.
+/// Describes a segment for ListOffsets requests from before Kafka 0.10.1, which search by segment modification time.
 #[derive(Debug)]
 pub struct SegmentTime {
     /// The segment's first offset, or the log start offset if that is higher.
@@ -26,11 +26,11 @@ pub struct SegmentTime {
 }
 
 impl SegmentTime {
-    /// When the segment's file was last written, ms since 1970, or `None` if it was removed
-    /// meanwhile. Reads the disk, and does not need the log.
+    /// Returns when the segment's file was last written, ms since 1970, or `None` if it was removed meanwhile. This
+    /// blocks on the disk, and does not need the log's lock.
     ///
     /// # Errors
-    /// Storage.
+    /// An I/O error.
     pub fn modified_ms(&self) -> Result<Option<i64>, ReadError> {
         let path = Segment::log_path(&self.storage, self.base_offset);
         match self.storage.fs.modified(&path) {
@@ -41,7 +41,7 @@ impl SegmentTime {
 }
 
 impl Log {
-    /// All segments, the oldest first.
+    /// Returns all segments, the oldest first.
     pub fn segment_times(&self) -> Result<Vec<SegmentTime>, ReadError> {
         self.check_online()?;
         let time_of = |segment: &Segment| SegmentTime {
@@ -54,10 +54,10 @@ impl Log {
         Ok(self.segments[first..].iter().map(time_of).collect())
     }
 
-    /// The first record whose timestamp is at least `timestamp`: offset, timestamp, leader epoch.
+    /// Returns the offset, timestamp and leader epoch of the first record whose timestamp is at least `timestamp`.
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn offset_for_timestamp(&self, timestamp: i64) -> Result<Option<(Offset, i64, LeaderEpoch)>, ReadError> {
         self.check_online()?;
         let mut after = None;
@@ -70,10 +70,10 @@ impl Log {
         Ok(None)
     }
 
-    /// The largest timestamp in the log and the first record that has it.
+    /// Returns the largest timestamp in the log and the first record that has it.
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn max_timestamp(&self) -> Result<Option<(Offset, i64)>, ReadError> {
         let mut search = LargestTimestamp::default();
         while let Some(scan) = self.next_scan(&mut search)? {
@@ -83,11 +83,11 @@ impl Log {
         Ok(self.offset_for_timestamp(largest)?.map(|(offset, timestamp, _)| (offset, timestamp)))
     }
 
-    /// The next segment that may have a larger timestamp than `search` has found. The caller scans the
-    /// segment without the log's lock.
+    /// Returns the next segment that may have a larger timestamp than `search` has found. The caller scans the segment
+    /// without the log's lock.
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn next_scan(&self, search: &mut LargestTimestamp) -> Result<Option<SegmentScan>, ReadError> {
         self.check_online()?;
         let rank = |segment: &&Segment| (segment.max_timestamp, segment.base_offset);
@@ -102,20 +102,19 @@ impl Log {
         }
     }
 
-    /// An upper bound of the timestamps, in milliseconds since 1970. The record that had this
-    /// timestamp may have been deleted. `None` if no record has a timestamp.
+    /// Returns an upper bound of the timestamps, in milliseconds since 1970. The record that had this timestamp may
+    /// have been deleted. Returns `None` if no record has a timestamp.
     pub fn largest_timestamp(&self) -> Option<i64> {
         let largest = self.segments.iter().filter(|segment| segment.size > 0).map(|s| s.max_timestamp).max();
         largest.filter(|timestamp| *timestamp >= 0)
     }
 
-    /// Starts a lookup like [`Log::offset_for_timestamp`] in the first segment that has such a
-    /// timestamp; the caller scans the batches without the log. `None` if no segment has one. If
-    /// something needed for this is not in memory, returns it as [`Log::read_without_waiting`]
-    /// does.
+    /// Prepares a lookup like [`Log::offset_for_timestamp`], which the caller runs without the log's lock. It covers
+    /// the first segment with a timestamp of at least `timestamp`, and is `None` if there is no such segment. Returns a
+    /// [`ColdRead`] instead of blocking on the disk; see [`Log::read_without_waiting`].
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn timestamp_lookup_without_waiting(
         &self,
         timestamp: i64,
@@ -124,8 +123,8 @@ impl Log {
         self.storage.without_waiting(|storage| self.begin_lookup(storage, timestamp, None))
     }
 
-    /// Whether the result of a lookup, or its error, is still valid: the log was not truncated
-    /// since it started.
+    /// Returns whether the result of a lookup, or its error, is still valid: the log was not truncated since it
+    /// started.
     pub fn is_still_valid(&self, lookup: &TimestampLookup) -> bool {
         self.generation == lookup.generation
     }
@@ -145,7 +144,8 @@ impl Log {
         Ok(None)
     }
 
-    /// `None` if the segment has no batch after the log start offset.
+    /// Prepares a lookup of `timestamp` in one segment. Returns `None` if the segment has no batch after the log start
+    /// offset.
     fn lookup_in(
         &self,
         storage: &LogStorage,
@@ -170,22 +170,22 @@ impl Log {
     }
 }
 
-/// The state of a search for the largest timestamp among the records that are not deleted.
-/// Segments are scanned in descending order of their upper bounds.
+/// The state of a search for the largest timestamp among the records that are not deleted. Segments are scanned in
+/// descending order of their `max_timestamp`, which is only an upper bound.
 #[derive(Debug, Default)]
 pub struct LargestTimestamp {
     largest: Option<i64>,
-    /// The upper bound and base offset of the segment that was scanned last.
+    /// The `max_timestamp` and base offset of the segment that was scanned last.
     previous: Option<(i64, Offset)>,
 }
 
 impl LargestTimestamp {
-    /// Takes the result of [`SegmentScan::largest`].
+    /// Merges the result of [`SegmentScan::largest`] into the search.
     pub fn add(&mut self, of_segment: Option<i64>) {
         self.largest = self.largest.max(of_segment);
     }
 
-    /// `None` if no record has a timestamp.
+    /// Returns the largest timestamp found so far, or `None` if no scanned record has a timestamp.
     pub fn found(&self) -> Option<i64> {
         self.largest.filter(|timestamp| *timestamp >= 0)
     }
@@ -194,17 +194,18 @@ impl LargestTimestamp {
 /// Finds the largest timestamp in one segment.
 #[derive(Debug)]
 pub struct SegmentScan {
-    /// Looks for a record with the segment's upper bound, which usually exists.
+    /// A lookup of the record with the segment's `max_timestamp`. That record usually still exists, which avoids a full
+    /// scan.
     of_bound: Option<TimestampLookup>,
     whole: TimestampLookup,
 }
 
 impl SegmentScan {
-    /// The largest timestamp among the segment's records that are not deleted. Waits for the disk, like
+    /// Returns the largest timestamp among the segment's records that are not deleted. Waits for the disk, like
     /// [`TimestampLookup::find`].
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn largest(&self) -> Result<Option<i64>, ReadError> {
         if let Some((_, timestamp, _)) = self.of_bound.as_ref().map_or(Ok(None), TimestampLookup::find)? {
             return Ok(Some(timestamp));
@@ -225,14 +226,14 @@ impl SegmentScan {
         Ok(largest)
     }
 
-    /// The lookup to pass to [`Log::is_still_valid`].
+    /// Returns the lookup to pass to [`Log::is_still_valid`].
     pub fn lookup(&self) -> &TimestampLookup {
         &self.whole
     }
 }
 
-/// Searches the batches of one segment for the first record with a timestamp, as they were when the
-/// lookup started.
+/// A search of one segment for the first record at or after a timestamp. It covers the batches that existed when the
+/// lookup was created.
 #[derive(Debug)]
 pub struct TimestampLookup {
     file: Arc<dyn File>,
@@ -246,13 +247,12 @@ pub struct TimestampLookup {
 }
 
 impl TimestampLookup {
-    /// The first record with a large enough timestamp: offset, timestamp and leader epoch. `None`
-    /// if all such records were deleted; a later segment may still have one. Reads and decompresses
-    /// batches and waits for the disk. The log may change meanwhile; [`Log::is_still_valid`] tells
-    /// whether the result is still valid.
+    /// Returns the first record with a large enough timestamp: offset, timestamp and leader epoch. Returns `None` if
+    /// all such records were deleted; a later segment may still have one. Reads and decompresses batches and waits for
+    /// the disk. The log may change meanwhile; [`Log::is_still_valid`] tells whether the result is still valid.
     ///
     /// # Errors
-    /// Corruption or storage.
+    /// Corrupt data or an I/O error.
     pub fn find(&self) -> Result<Option<FoundRecord>, ReadError> {
         self.scan(&mut |batch| {
             if batch.header().max_timestamp >= self.timestamp {

@@ -22,11 +22,11 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
 use crate::storage::LogStorage;
 
-/// The most producers that are sent to a replica that starts after their batches were deleted. The
-/// most recently active are chosen. This many fit into a frame.
+/// The maximum number of producers whose state is sent to a replica that starts after their batches were deleted. The
+/// most recently active are chosen. The limit keeps the snapshot within one network frame.
 const MAX_TRANSFERRED_PRODUCERS: usize = 1000;
 
-/// The index entry of a transaction that has just been completed, if it was aborted.
+/// Returns the index entry of a transaction that has just been completed, if it was aborted.
 pub(super) fn aborted_transaction(
     producers: &ProducerState,
     completed: CompletedTransaction,
@@ -37,18 +37,18 @@ pub(super) fn aborted_transaction(
 }
 
 impl Log {
-    /// The aborted transactions with records in `from..upto`, in the order in which they ended. A
+    /// Returns the aborted transactions with records in `from..upto`, in the order in which they ended. A
     /// `read_committed` consumer needs these in addition to the batches.
     ///
     /// # Errors
-    /// Storage, or an index file that was corrupted after the log was opened.
+    /// An I/O error, or an index file that was corrupted after the log was opened.
     pub fn aborted_transactions(&self, from: Offset, upto: Offset) -> Result<Vec<AbortedTransaction>, ReadError> {
         self.check_online()?;
         Ok(self.find_aborted_transactions(&self.storage, from, upto)?)
     }
 
-    /// Like [`Log::aborted_transactions`], for a thread that must not wait for a disk. Returns what
-    /// is not in memory as [`Log::read_without_waiting`] does.
+    /// Like [`Log::aborted_transactions`], for a thread that must not wait for a disk. Returns a [`ColdRead`] for data
+    /// that is not in memory, as [`Log::read_without_waiting`] does.
     ///
     /// # Errors
     /// As for [`Log::aborted_transactions`].
@@ -83,31 +83,32 @@ impl Log {
         Ok(aborted)
     }
 
-    /// The last stable offset (KIP-98): the end of what a `read_committed` consumer may read if
-    /// everything below `high_watermark` is committed. No transaction below it is open, and none
-    /// has its marker above the high watermark, where the marker may still be truncated.
+    /// Returns the last stable offset (KIP-98) for this high watermark, which is the limit for `read_committed`
+    /// consumers. A transaction counts as open until its marker is below the high watermark, because the marker could
+    /// still be truncated.
     pub fn last_stable_offset_below(&self, high_watermark: Offset) -> Offset {
         let undecided = self.producers.unreplicated.first_offset(high_watermark).unwrap_or(high_watermark);
         undecided.max(self.log_start_offset).min(self.last_stable_offset()).min(high_watermark)
     }
 
-    /// Whether the producer has an open transaction in this epoch.
+    /// Returns whether the producer has an open transaction in this epoch.
     pub fn has_open_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
         self.producers.has_open_transaction(producer_id, epoch)
     }
 
-    /// The first offset of the producer's open transaction.
+    /// Returns the first offset of the producer's open transaction.
     pub fn transaction_start(&self, producer_id: ProducerId) -> Option<Offset> {
         self.producers.get(producer_id).map(|entry| entry.transaction_start).filter(|start| *start >= 0)
     }
 
-    /// Whether the log has no batch of the producer in this epoch or a later one.
+    /// Returns whether the log has no batch of the producer in this epoch or a later one.
     pub fn is_first_of_epoch(&self, header: &BatchHeader) -> bool {
         self.producers.is_first_of_epoch(header)
     }
 
-    /// Whether a marker at or after `offset` may have ended a transaction of the producer whose next
-    /// batch is still accepted. With `bumps_epoch` the marker has a higher epoch than that batch.
+    /// Returns whether a marker at or after `offset` may have ended the producer's transaction without fencing its late
+    /// batches. `bumps_epoch` means that markers raise the producer epoch, which fences late batches as long as the log
+    /// has the producer's state.
     pub fn may_have_ended(&self, producer_id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         self.producers.may_have_ended(producer_id, offset, bumps_epoch)
     }
@@ -117,8 +118,8 @@ impl Log {
         self.producers.unreplicated.update_high_watermark(high_watermark);
     }
 
-    /// The last high watermark that this log was told, or that was stored when it was opened; 0 if
-    /// none is known. Never more than the real one.
+    /// Returns the high watermark last reported to this log or read from the checkpoint, or 0 if none is known. It
+    /// never exceeds the partition's actual high watermark.
     pub fn known_high_watermark(&self) -> Offset {
         self.producers.unreplicated.high_watermark()
     }
@@ -157,13 +158,13 @@ impl Log {
         Ok(())
     }
 
-    /// The log's producers, in ascending order of their ids.
+    /// Returns the log's producers, in ascending order of their ids.
     pub fn active_producers(&self) -> Vec<ActiveProducer> {
         self.producers.active()
     }
 
-    /// A snapshot as of `offset` of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers with batches
-    /// below it. For a replica that starts at `offset` and never receives those batches.
+    /// Encodes a snapshot of the [`MAX_TRANSFERRED_PRODUCERS`] most recent producers with batches below `offset`. It is
+    /// sent to a replica that starts at `offset` and so never receives those batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
         let producers = self.producers.below(offset, MAX_TRANSFERRED_PRODUCERS);
         if producers.len() == 0 {
@@ -178,7 +179,7 @@ impl Log {
     /// when this returns, or after the next flush if there was a transient error.
     ///
     /// # Errors
-    /// Storage. The log goes offline.
+    /// An I/O error. The log goes offline.
     pub fn adopt_producers(&mut self, snapshot: &[u8]) -> Result<(), LogError> {
         self.check_online()?;
         let at = self.log_end_offset;
@@ -214,9 +215,8 @@ impl Log {
         }
     }
 
-    /// Writes the snapshot that an earlier transient error prevented; the flush that is starting
-    /// syncs it. Another transient error is ignored here, because the flush itself will fail with
-    /// it.
+    /// Retries writing a producer snapshot after a transient error. This runs at the start of a flush, which syncs the
+    /// file. Another transient error is ignored here, because the flush itself will fail with it.
     pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
         let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
         let path = snapshot_path(&self.storage, *offset);
@@ -232,9 +232,9 @@ impl Log {
         }
     }
 
-    /// Marks the index of aborted transactions for rebuilding in each segment where it differs from
-    /// the snapshot taken at the segment's end. A segment that was rolled right after a flush may
-    /// have lost both in a power cut.
+    /// Marks a segment's transaction index for rebuilding if it does not match the checksum in the producer snapshot at
+    /// the segment's end. If a segment was rolled right after a flush, a power failure may have lost both its index and
+    /// that snapshot.
     fn check_transaction_indexes(&mut self) -> Result<(), StorageError> {
         let count = self.segments.len();
         for i in 0..count {
@@ -276,7 +276,7 @@ impl Log {
                 self.segments[i].transactions = TransactionIndex::of(aborted);
                 match bases.get(i + 1) {
                     Some(end) => self.seal_found_transactions(i, *end)?,
-                    // Closing the log writes a new snapshot.
+                    // Remove the outdated snapshot. Closing the log writes a new one.
                     None => remove_snapshot(&self.storage, self.log_end_offset)?,
                 }
             }
@@ -284,12 +284,12 @@ impl Log {
         Ok(())
     }
 
-    /// Corrects transactions that are open in the snapshot taken at `snapshot_at`, but whose first
-    /// batch is gone. If nothing is left, compaction has removed the marker, too, and the
-    /// transaction is over.
+    /// Corrects transactions that are open in the snapshot at `snapshot_at`, but whose first batch no longer exists.
+    /// Each now starts at the producer's next batch. If there is none, compaction has removed the marker too, and the
+    /// transaction is closed.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
-            // The first batch may be among the lost ones.
+            // A transaction's first batch may be missing because of corruption rather than compaction.
             return Ok(());
         }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
@@ -301,7 +301,7 @@ impl Log {
         Ok(())
     }
 
-    /// Offset of the producer's first batch at or after `from`.
+    /// Returns the offset of the producer's first batch at or after `from`.
     fn first_batch_of(&self, producer_id: ProducerId, from: Offset) -> Result<Option<Offset>, StorageError> {
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         for segment in &self.segments[first..] {
@@ -327,7 +327,8 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        // Write no snapshot after a gap: its seal would make recovery treat the gap as a lost segment.
+        // Write no snapshot after a compaction gap. Recovery treats a gap before one of our own snapshots as a lost
+        // segment.
         if !segment.is_before_gap {
             let seal = segment.transactions.seal(&self.storage, base_offset)?;
             write_snapshot(&self.storage, end, &self.producers, seal)?;
@@ -337,9 +338,9 @@ impl Log {
         Ok(())
     }
 
-    /// Updates the snapshot at the end of a segment with the current length and CRC of the
-    /// segment's index of aborted transactions. Kafka's snapshots stay without a seal, because they
-    /// may follow a gap.
+    /// Updates the snapshot at the end of a segment with the current length and CRC of the segment's index of aborted
+    /// transactions. Snapshots written by Kafka are left unchanged, so that recovery still accepts a compaction gap
+    /// before them.
     pub(super) fn reseal_transactions(&mut self, segment_base: Offset, end: Offset) -> Result<(), StorageError> {
         let Ok(i) = self.segments.binary_search_by_key(&segment_base, |segment| segment.base_offset) else {
             return Ok(());

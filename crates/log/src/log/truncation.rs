@@ -7,15 +7,14 @@ use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
 impl Log {
-    /// Truncates the log so that nothing at or after `offset` is left, and removes epochs that
-    /// start there. A batch that contains `offset` is removed as a whole. Returns the new log end
-    /// offset. Everything is durable when this returns, except for the epochs if no record was
-    /// removed or an error was transient: the next append writes those. After a restart before
-    /// that, the epochs (not the records) have to be truncated again.
+    /// Truncates the log so that nothing at or after `offset` is left, and removes epochs that start there. A batch
+    /// that contains `offset` is removed as a whole. Returns the new log end offset. The removal of records is durable
+    /// on return. If no record was removed, or writing the epoch file hit a transient error, that file is left to the
+    /// next append. If the broker restarts first, the epochs must be truncated again.
     ///
     /// # Errors
-    /// Storage. The log goes offline, unless the error is transient: then it is unchanged, and the
-    /// call can be repeated.
+    /// An I/O error. The log goes offline, unless the error is transient: then it is unchanged, and the call can be
+    /// repeated.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, LogError> {
         self.check_online()?;
         self.storage.reserve_files()?;
@@ -46,9 +45,8 @@ impl Log {
         Ok(self.log_end_offset)
     }
 
-    /// Removes everything and restarts the log, empty, at `start_offset`. For a replica whose
-    /// leader no longer has the records that would continue its log. Durable as after
-    /// [`Log::truncate_to`].
+    /// Removes everything and restarts the log, empty, at `start_offset`. Use this when the leader no longer has the
+    /// records that would continue this log. The durability guarantees are those of [`Log::truncate_to`].
     ///
     /// # Errors
     /// As for [`Log::truncate_to`].
@@ -71,9 +69,9 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the epochs after a truncation. Old epochs in the file do no harm: the next append
-    /// writes the file first, and epochs that a power cut brings back are compared with the
-    /// leader's and truncated again.
+    /// Writes the epoch file after a truncation, and ignores a transient error. Stale epochs in the file do no harm:
+    /// the next append writes the file first, and epochs that a power cut brings back are compared with the leader's
+    /// and truncated again.
     fn write_epochs_or_later(&mut self) -> Result<(), StorageError> {
         match self.write_epochs() {
             Err(error) if error.is_transient() => {
@@ -103,7 +101,7 @@ impl Log {
     /// disk is full, some stay for [`Log::delete_segments_below_start`]. The caller checkpoints the new offset.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` after the log's end, or storage.
+    /// `OffsetOutOfRange` after the log's end, or an I/O error.
     pub fn advance_log_start_offset(&mut self, offset: Offset, now: WallTime) -> Result<(), LogError> {
         self.check_online()?;
         let (start, end) = (self.log_start_offset, self.log_end_offset);
@@ -137,8 +135,8 @@ impl Log {
         let position = found.as_ref().map_or(segment.size, |found| found.position);
         let new_end = match found.map(|found| found.header.base_offset) {
             Some(base_offset) if base_offset <= offset => base_offset,
-            // The offset is in a gap left by compaction. End the log before the gap, because the
-            // files could not show a later end.
+            // The offset is in a gap left by compaction. End the log before the gap, because a later log end offset
+            // could not be recovered from the segment.
             _ => segment
                 .end_before(&storage, &*file, position)
                 .map_err(|error| unreadable(error.into(), segment, &storage))?
@@ -181,11 +179,10 @@ impl Log {
         self.compacted_upto = self.compacted_upto.min(new_end);
     }
 
-    /// Removes everything on disk that refers to offsets after `new_end`, except for the batches.
-    /// This comes before the batches are removed, so that a crash never leaves a reference to
-    /// missing batches. A checkpointed log start remains valid up to `log_start`. If there is no
-    /// space to write the limits, nothing is removed. If the truncation itself fails, what was
-    /// removed here is not needed.
+    /// Prepares a truncation: caps the checkpointed offsets, and removes snapshots after `new_end` and unfinished
+    /// swaps. Call this before removing batches, so that a crash never leaves a reference to missing batches. A
+    /// checkpointed log start offset remains valid up to `log_start`. If the disk is too full to write the caps,
+    /// nothing is removed. The log does not need the removed files, even if the truncation then fails.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
@@ -201,7 +198,8 @@ impl Log {
         if any { self.storage.sync_directory() } else { Ok(()) }
     }
 
-    /// Limits how far the checkpoint files are valid. Never raises an existing limit.
+    /// Durably writes `recovery-point-cap`, which caps this log's checkpointed offsets. An existing cap on the log
+    /// start offset is never raised.
     fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
         let caps = Caps { recovery_point, log_start };
@@ -218,7 +216,7 @@ impl Log {
         self.restart_at(start_offset).map_err(StorageError::into_permanent)
     }
 
-    /// Second half of a reset, when all segments have been removed.
+    /// Completes a reset by creating an empty segment at `start_offset`. All old segments must already be removed.
     fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         if start_offset < self.log_start_offset {

@@ -19,7 +19,7 @@ pub struct ActiveProducer {
 }
 
 impl ProducerState {
-    /// All producers in ascending order of their ids.
+    /// Returns all producers in ascending order of their ids.
     pub(crate) fn active(&self) -> Vec<ActiveProducer> {
         let describe = |(id, entry): (ProducerId, &super::entry::ProducerEntry)| ActiveProducer {
             id,

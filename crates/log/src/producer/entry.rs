@@ -4,12 +4,12 @@ use raftsman_types::{Offset, ProducerEpoch};
 /// Batches remembered for each producer. Clients have at most five requests in flight.
 pub(crate) const BATCHES_PER_PRODUCER: usize = 5;
 
-/// The arrival time of a batch that was read from the disk. The producer's idle time then counts
-/// from the next check for idle producers, because the batch's timestamp is set by the client and
-/// may have any value.
+/// The placeholder for the unknown arrival time of a batch that was read from the disk. The producer's idle time then
+/// counts from the next check for idle producers, because the batch's timestamp is set by the client and may have any
+/// value.
 pub(crate) const NOT_SEEN: i64 = i64::MAX;
 
-/// What is needed to recognise a repeat of an appended batch.
+/// The metadata of an appended batch that is needed to detect a duplicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AppendedBatch {
     pub(crate) last_sequence: i32,
@@ -43,8 +43,8 @@ pub(crate) struct ProducerEntry {
     pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.
     pub(crate) transaction_start: Offset,
-    /// The offset of the last transaction marker, or a later one if a snapshot does not tell; -1 if
-    /// there is none.
+    /// The offset of the last transaction marker, or -1 if there is none. After loading a snapshot, which does not
+    /// store this offset, it is only an upper bound.
     pub(crate) last_marker: Offset,
     /// The last batches of this epoch, oldest first, at most [`BATCHES_PER_PRODUCER`].
     pub(crate) batches: Vec<AppendedBatch>,
@@ -64,12 +64,12 @@ impl ProducerEntry {
         }
     }
 
-    /// Last offset of the last data batch of this epoch.
+    /// Returns the last offset of the last data batch of this epoch.
     pub(crate) fn last_data_offset(&self) -> Option<Offset> {
         self.batches.last().map(|batch| batch.last_offset)
     }
 
-    /// Orders producers by their last activity, the longest idle first.
+    /// Returns a sort key that puts the least recently active producer first.
     pub(crate) fn recency(&self) -> (Offset, bool, i64) {
         (self.active_at, self.batches.is_empty(), self.last_timestamp)
     }
@@ -78,7 +78,7 @@ impl ProducerEntry {
         self.batches.last().map_or(NO_SEQUENCE, |batch| batch.last_sequence)
     }
 
-    /// The remembered batch that is repeated by `header`.
+    /// Returns the recent batch of which `header` is a duplicate, if any.
     pub(crate) fn duplicate_of(&self, header: &BatchHeader) -> Option<&AppendedBatch> {
         if header.producer_epoch != self.epoch {
             return None;
@@ -123,7 +123,7 @@ impl ProducerEntry {
         self.active_at = self.last_data_offset().unwrap_or(self.last_marker);
     }
 
-    /// Sequence numbers restart at 0 with a new epoch, so the old batches no longer matter.
+    /// Switches to `epoch`. A new epoch clears the recent batches, because its sequence numbers restart at 0.
     fn adopt_epoch(&mut self, epoch: ProducerEpoch) {
         if epoch != self.epoch {
             self.epoch = epoch;

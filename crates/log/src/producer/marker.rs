@@ -26,16 +26,16 @@ impl TransactionMarker {
 }
 
 impl ProducerState {
-    /// Checks Kafka's rules for markers. A marker of a producer without an open transaction is valid:
-    /// the coordinator names every partition that was added to the transaction, with records or
-    /// without, and repeats markers whose response was lost.
+    /// Checks Kafka's rules for markers. A marker of a producer without an open transaction is valid: the coordinator
+    /// sends a marker to every partition that was added to the transaction, even one without records, and repeats
+    /// markers whose response was lost.
     pub(crate) fn check_marker(&self, marker: &TransactionMarker) -> Result<(), AppendError> {
         let TransactionMarker { producer_id, producer_epoch, coordinator_epoch, bumps_epoch, .. } = *marker;
         let Some(entry) = self.get(producer_id) else { return Ok(()) };
         let current = entry.epoch.0;
         let got = producer_epoch.0;
-        // With `bumps_epoch`, records in the marker's own epoch belong to the next transaction, so
-        // the marker is late.
+        // With `bumps_epoch`, records in the marker's own epoch belong to the next transaction. If there are any, the
+        // marker is stale and must not end that transaction.
         let is_late = bumps_epoch && got == current && (entry.transaction_start >= 0 || !entry.batches.is_empty());
         if got < current || is_late {
             return Err(AppendError::InvalidProducerEpoch { producer_id, current, got });

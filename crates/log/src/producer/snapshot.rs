@@ -16,11 +16,10 @@ use super::unreplicated::UnreplicatedTransactions;
 const VERSION: i16 = 1;
 const HEADER_BYTES: usize = 10;
 const ENTRY_BYTES: usize = 46;
-/// Our snapshots have a trailer after the producers, included in the CRC: the snapshot's offset, to
-/// detect a renamed file, then length and CRC of the preceding segment's index of aborted
-/// transactions, which has no checksum itself. First offset and marker of the transactions that
-/// ended at or above the high watermark follow, if there are any. Kafka ignores everything after
-/// the producers.
+/// The size of the fixed part of the trailer that Raftsman adds after the producers. The CRC covers the trailer, and
+/// Kafka ignores it. It holds the snapshot's offset, to detect a renamed file, and the length and CRC of the preceding
+/// segment's transaction index, which has no checksum itself. After the fixed part come the first offset and marker
+/// offset of each transaction that ended at or above the high watermark.
 const TRAILER_BYTES: usize = 16;
 const TRANSACTION_BYTES: usize = 16;
 
@@ -45,7 +44,7 @@ impl TransactionSeal {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ProducerSnapshot {
     pub(crate) producers: ProducerState,
-    /// `None` in snapshots written by Kafka.
+    /// The length and CRC of the preceding segment's transaction index. `None` in snapshots written by Kafka.
     pub(crate) seal: Option<TransactionSeal>,
 }
 
@@ -84,7 +83,7 @@ pub(crate) fn encode_snapshot(state: &ProducerState, offset: Offset, seal: Trans
     bytes
 }
 
-/// The snapshot as Kafka would have written it. `None` if it has no trailer or is invalid.
+/// Returns the snapshot as Kafka would have written it. Returns `None` if it has no trailer or is invalid.
 pub(crate) fn without_trailer(bytes: &[u8]) -> Option<Vec<u8>> {
     let (_, trailer) = parts(bytes).ok().filter(|(_, trailer)| !trailer.is_empty())?;
     let mut bytes = bytes[..bytes.len() - trailer.len()].to_vec();
@@ -143,7 +142,7 @@ fn decode_unreplicated(bytes: &[u8], offset: Offset) -> Result<UnreplicatedTrans
     UnreplicatedTransactions::restore(entries, offset).ok_or("it has transactions that cannot be below its offset")
 }
 
-/// The entries of a producer snapshot.
+/// Returns the entries of a producer snapshot.
 ///
 /// # Errors
 /// The reason why the file is invalid.
@@ -151,7 +150,7 @@ pub fn snapshot_entries(bytes: &[u8]) -> Result<Vec<SnapshotEntry>, &'static str
     parts(bytes).map(|(entries, _)| entries)
 }
 
-/// The entries, and the bytes after them.
+/// Validates a snapshot and splits it into its entries and its trailer.
 fn parts(bytes: &[u8]) -> Result<(Vec<SnapshotEntry>, &[u8]), &'static str> {
     let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>().ok_or("it is truncated")?;
     if i16::from_be_bytes([header[0], header[1]]) != VERSION {
@@ -186,8 +185,8 @@ impl SnapshotEntry {
     }
 }
 
-/// Converts an entry. `None` if its batch or transaction is not below `upto`, because the file then
-/// belongs to another log.
+/// Converts an entry. Returns `None` if its batch or transaction is not below `upto`, because the file then belongs to
+/// another log.
 fn decode_entry(raw: &SnapshotEntry, upto: Offset) -> Option<(ProducerId, ProducerEntry)> {
     let SnapshotEntry { last_sequence, last_offset, offset_delta, .. } = *raw;
     let batch = AppendedBatch { last_sequence, last_offset, offset_delta };

@@ -11,9 +11,9 @@ use crate::error::AppendError;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ProducerState {
     producers: HashMap<ProducerId, ProducerEntry>,
-    /// The producers with an open transaction, by its first offset.
+    /// The producers with an open transaction, keyed by the transaction's first offset.
     open: BTreeMap<Offset, ProducerId>,
-    /// The latest transaction marker of a producer that was forgotten; -1 if there is none.
+    /// The highest offset of a transaction marker among the expired or evicted producers, or -1 if there is none.
     forgotten_marker: Offset,
     pub(crate) unreplicated: UnreplicatedTransactions,
 }
@@ -32,7 +32,7 @@ pub(crate) struct CompletedTransaction {
 /// copies the compacted log recognizes repeated batches, too.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LastBatches {
-    /// The last offset of each data batch; none if the log has only a marker of the producer.
+    /// The last offset of each data batch. Empty if the log has only a transaction marker of the producer.
     pub(crate) data: Vec<Offset>,
     pub(crate) epoch: ProducerEpoch,
 }
@@ -85,11 +85,11 @@ impl ProducerState {
         entries
     }
 
-    /// The state from batches below an offset, for the `limit` most recently active producers.
+    /// Returns the producer state restricted to batches below `offset`, for the `limit` most recently active producers.
     pub(crate) fn below(&self, offset: Offset, limit: usize) -> ProducerState {
         let earlier = |(id, entry): (ProducerId, &ProducerEntry)| {
             let batches: Vec<_> = entry.batches.iter().filter(|batch| batch.last_offset < offset).copied().collect();
-            // A marker with a new epoch leaves no batches, but fences older epochs.
+            // Keep a producer whose epoch a marker has bumped: its entry has no batches, but still fences older epochs.
             let is_fenced =
                 entry.batches.is_empty() && entry.transaction_start < 0 && (0..offset).contains(&entry.last_marker);
             let is_earlier = is_fenced || !batches.is_empty();
@@ -218,7 +218,6 @@ impl ProducerState {
         Some(CompletedTransaction { producer_id, first_offset, last_offset, is_aborted })
     }
 
-    /// The remembered batches of each producer.
     pub(crate) fn last_batches(&self) -> HashMap<ProducerId, LastBatches> {
         let last = |entry: &ProducerEntry| LastBatches {
             data: entry.batches.iter().map(|batch| batch.last_offset).collect(),
@@ -237,7 +236,7 @@ impl ProducerState {
         self.producers.get(&id).is_some_and(|entry| entry.transaction_start >= 0 && entry.epoch == epoch)
     }
 
-    /// See `Log::may_have_ended`.
+    /// Whether a marker at or after `offset` may have ended the producer's transaction. See `Log::may_have_ended`.
     pub(crate) fn may_have_ended(&self, id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         match self.producers.get(&id) {
             // The marker has raised the epoch, so a late batch is rejected for its epoch anyway.
@@ -261,12 +260,12 @@ impl ProducerState {
         }
     }
 
-    /// Open transactions that began below `offset`: their first offsets and producers.
+    /// Returns the first offset and the producer of each open transaction that began below `offset`.
     pub(crate) fn open_before(&self, offset: Offset) -> Vec<(Offset, ProducerId)> {
         self.open.range(..offset).map(|(first_offset, id)| (*first_offset, *id)).collect()
     }
 
-    /// Corrects where an open transaction begins; `None` closes it.
+    /// Moves the start of the open transaction at `first_offset` to `to`, or closes the transaction if `to` is `None`.
     pub(crate) fn move_open_transaction(&mut self, first_offset: Offset, to: Option<Offset>) {
         let Some(id) = self.open.remove(&first_offset) else { return };
         if let Some(entry) = self.producers.get_mut(&id) {

@@ -2,8 +2,8 @@ use std::collections::VecDeque;
 
 use raftsman_types::Offset;
 
-/// How many transactions are remembered one by one. If there are more, the newest share an entry,
-/// which holds readers back a little longer.
+/// The maximum number of transactions that are tracked individually. Beyond that, the newest ones share an
+/// entry, which holds back the last stable offset a little longer.
 const MAX_ENTRIES: usize = 4096;
 
 /// Transactions whose marker was not below the last known high watermark. The marker may still be
@@ -12,12 +12,12 @@ const MAX_ENTRIES: usize = 4096;
 pub(crate) struct UnreplicatedTransactions {
     /// First offset and marker offset, ordered by marker.
     completed: VecDeque<(Offset, Offset)>,
-    /// The last known high watermark.
     high_watermark: Offset,
 }
 
 impl UnreplicatedTransactions {
-    /// Restores the entries of a snapshot taken at `upto`; `None` if they cannot be from below it.
+    /// Restores the entries of a snapshot taken at offset `upto`. Returns `None` if they are out of order or
+    /// not all below `upto`.
     pub(crate) fn restore(entries: Vec<(Offset, Offset)>, upto: Offset) -> Option<UnreplicatedTransactions> {
         let is_below = |(first, marker): &(Offset, Offset)| (0..*marker).contains(first) && *marker < upto;
         let rises = entries.windows(2).all(|pair| pair[0].1 < pair[1].1);

@@ -20,7 +20,7 @@ use crate::storage::LogStorage;
 /// Leader epochs are not checked.
 ///
 /// # Errors
-/// Storage.
+/// Fails on an I/O error.
 pub fn salvage(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -57,10 +57,10 @@ pub fn salvage(
     Ok(None)
 }
 
-/// The last offset and the leader epoch of the last valid batch.
+/// Returns the last offset and the leader epoch of the last valid batch.
 ///
 /// # Errors
-/// Storage.
+/// Fails on an I/O error.
 pub fn last_salvageable_batch(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -91,7 +91,7 @@ pub(crate) fn keep_truncated(
     let Some(directory) = directory else { return Ok(()) };
     let fs = &*storage.fs;
     let from = Segment::log_path(storage, base_offset);
-    // An end below `Offset::MAX` makes the scan accept even a single batch after the corrupt one.
+    // With an end offset below `Offset::MAX`, the scan accepts a batch after the invalid one even if it is the last.
     let Some(segment) = SegmentBytes::open(fs, &from, base_offset..Offset::MAX - 1, None)? else { return Ok(()) };
     let position = cut_at.unwrap_or(0);
     let mut has_batch = matches!(segment.header_at(position)?, Scanned::Batch(_));
@@ -122,7 +122,7 @@ pub(crate) fn keep_truncated(
     Ok(())
 }
 
-/// The segments in ascending order, each with the offsets that it may have.
+/// Returns the segments in ascending order, each with the offsets that it may have.
 fn segment_files(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<(PathBuf, Range<Offset>)>, StorageError> {
     let entries = match fs.list(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),

@@ -31,13 +31,13 @@ pub(crate) struct SegmentBytes<'a> {
     /// can leave stale blocks in the file.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
-    /// The segment's offsets. They end at `Offset::MAX` if the end is unknown.
+    /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.
     offsets: Range<Offset>,
     epochs: Option<&'a EpochCache>,
 }
 
 impl<'a> SegmentBytes<'a> {
-    /// `None` if the file does not exist.
+    /// Opens a segment file for scanning. Returns `None` if the file does not exist.
     pub(crate) fn open(
         fs: &dyn FileSystem,
         path: &'a Path,
@@ -69,8 +69,8 @@ impl<'a> SegmentBytes<'a> {
         let mut expected = self.offsets.start;
         let mut is_searching = false;
         let mut valid_end = position;
-        // Where the invalid batches since the last valid one end, by their offset deltas and by their
-        // record counts. Either field may be the corrupt one.
+        // Two estimates of the end offset of the invalid batches since the last valid one: from their offset
+        // deltas, and from their record counts. Both are kept because either field may be corrupt.
         let mut claimed = None::<[Offset; 2]>;
         while scanner.position() < self.length {
             if let Scanned::Batch(header) = scanner.header()? {
@@ -78,7 +78,7 @@ impl<'a> SegmentBytes<'a> {
                 let must_continue =
                     claimed.is_some_and(|ends| ends[0].min(ends[1]).min(header.base_offset) >= self.unflushed_from);
                 let from = if continues { expected.max(header.base_offset) } else { expected };
-                // A destroyed header claims nothing, but the skipped bytes limit how many offsets can be missing.
+                // An unreadable header gives no offsets, so accept a gap of at most one offset per skipped byte.
                 let skipped_bytes = (scanner.position() - valid_end) as Offset;
                 let may_continue =
                     is_searching && (1..=skipped_bytes).contains(&header.base_offset.saturating_sub(expected));
@@ -97,7 +97,8 @@ impl<'a> SegmentBytes<'a> {
                 }
             }
             let [by_delta, by_count] = claimed.get_or_insert([expected; 2]);
-            // A search could mistake a record's value for a batch, so it is the last resort.
+            // Skip the invalid batch by its length if possible. Searching byte by byte is the last resort,
+            // because it could mistake a record's value for a batch.
             if !is_searching && let Some(header) = self.invalid_header(scanner.position(), expected)? {
                 *by_delta = by_delta.saturating_add(Offset::from(header.last_offset_delta) + 1);
                 *by_count = by_count.saturating_add(header.record_count.into());
@@ -110,7 +111,7 @@ impl<'a> SegmentBytes<'a> {
         Ok(())
     }
 
-    /// The header of an invalid batch, if its length is credible or can be corrected. The batch may
+    /// Returns the header of an invalid batch, if its length is credible or can be corrected. The batch may
     /// extend past the end of the file.
     pub(super) fn invalid_header(&self, position: u64, expected: Offset) -> Result<Option<BatchHeader>, StorageError> {
         if let Scanned::Batch(header) = self.header_at(position)?
@@ -120,7 +121,8 @@ impl<'a> SegmentBytes<'a> {
         }
         let bytes = self.read(position..self.length)?;
         let corrected = corrected_header(&bytes);
-        // A flushed batch cannot be torn, so its implausible length is wrong and may hide intact batches.
+        // A flushed batch cannot be a torn write, so an implausible length means that the length field is
+        // corrupt. Skipping by that length could miss intact batches.
         if corrected.is_some() || expected < self.unflushed_from {
             return Ok(corrected);
         }
@@ -153,8 +155,8 @@ impl<'a> SegmentBytes<'a> {
         Ok(!matches!(self.header_after(position, header)?, Scanned::Bad(_)))
     }
 
-    /// The batch at the scanner's position, if it is valid. The CRC covers neither the offset nor the
-    /// leader epoch, so the offset of a batch after a gap has to fit what follows it.
+    /// Returns the batch at the scanner's position, if it is valid. The CRC covers neither the offset nor the
+    /// leader epoch, so a batch after an offset gap is also checked against what follows it.
     fn validate(
         &self,
         scanner: &mut BatchScanner<'_>,
@@ -182,7 +184,7 @@ impl<'a> SegmentBytes<'a> {
     }
 }
 
-/// The header at the start of `bytes`, if its CRC matches once the length and the magic byte are corrected.
+/// Returns the header at the start of `bytes`, if its CRC matches once the length and the magic byte are corrected.
 fn corrected_header(bytes: &[u8]) -> Option<BatchHeader> {
     let mut header = *bytes.first_chunk::<BATCH_HEADER_BYTES>()?;
     let stored = u32::from_be_bytes(header[LENGTH_FIELD].try_into().ok()?);

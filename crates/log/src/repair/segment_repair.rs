@@ -26,7 +26,7 @@ pub struct CopiedRange {
     pub batches: Bytes,
 }
 
-/// What the log knew of the segment when the repair began.
+/// A snapshot of the segment's and the log's state, taken when the repair began.
 #[derive(Debug)]
 pub(crate) struct RepairTarget {
     pub(crate) storage: LogStorage,
@@ -46,9 +46,9 @@ pub(crate) struct RepairTarget {
 
 #[derive(Debug, Clone)]
 pub(super) enum Content {
-    /// These bytes of the old file.
+    /// The batches are intact, at this byte range of the old segment file.
     Intact(Range<u64>),
-    /// These bytes of the spool file.
+    /// The batches were fetched, and are at this byte range of the temporary spool file.
     Fetched(Range<u64>),
     Missing,
 }
@@ -94,7 +94,7 @@ impl SegmentRepair {
     /// Reads the whole segment. Returns whether it needs a repair.
     ///
     /// # Errors
-    /// Storage.
+    /// Fails on an I/O error.
     pub fn scan(&mut self) -> Result<bool, StorageError> {
         let target = &self.target;
         let path = self.path("");
@@ -139,7 +139,7 @@ impl SegmentRepair {
         Ok(is_corrupt)
     }
 
-    /// Creates or removes the empty file that makes the next startup report the segment again.
+    /// Creates or removes the empty marker file that makes the next startup report the segment as corrupt again.
     pub(crate) fn mark(&self, is_corrupt: bool) {
         let storage = &self.target.storage;
         let path = storage.directory.join(format!("{:020}{CORRUPT_SUFFIX}", self.base_offset()));
@@ -154,13 +154,13 @@ impl SegmentRepair {
         }
     }
 
-    /// The offsets that still need a copy, in ascending order.
+    /// Returns the offset ranges that still have to be fetched from another copy of the log, in ascending order.
     pub fn missing(&self) -> Vec<Range<Offset>> {
         let missing = self.parts.iter().filter(|part| matches!(part.content, Content::Missing));
         missing.map(|part| part.offsets.start.max(self.target.log_start_offset)..part.offsets.end).collect()
     }
 
-    /// Removes the missing parts that have no offsets, or only deleted ones.
+    /// Removes the missing parts whose offset range is empty or entirely below the log start offset.
     pub(crate) fn drop_settled(&mut self) {
         let start = self.target.log_start_offset;
         let is_settled = |offsets: &Range<Offset>| offsets.end <= offsets.start.max(start);
@@ -172,7 +172,7 @@ impl SegmentRepair {
     /// offset and its leader epoch identify a record.
     ///
     /// # Errors
-    /// Storage. The call can be repeated.
+    /// Fails on an I/O error. The call can be retried.
     pub fn fill(&mut self, copy: &CopiedRange) -> Result<bool, StorageError> {
         let CopiedRange { offsets, batches } = copy;
         let contains = |part: &Part| {
@@ -200,7 +200,7 @@ impl SegmentRepair {
         Ok(true)
     }
 
-    /// The offset after the last batch and the number of records, if all batches are valid.
+    /// Returns the offset after the last batch and the number of records, if all batches are valid.
     fn verify(&self, copy: &CopiedRange) -> Option<(Offset, i64)> {
         let mut expected = copy.offsets.start;
         let mut records = 0;
@@ -231,11 +231,11 @@ impl SegmentRepair {
             || (self.has_all_records && target.offsets.start >= target.compacted_upto)
     }
 
-    /// Fills in the log's own batches that are invalid only because of their leader epochs. Call it
-    /// only if no other copy has them.
+    /// Fills missing ranges with local batches whose only defect is a wrong leader epoch, and corrects that
+    /// epoch. Call it only if no other copy of the log has these batches.
     ///
     /// # Errors
-    /// Storage.
+    /// Fails on an I/O error.
     pub fn relabel(&mut self) -> Result<(), StorageError> {
         let storage = self.target.storage.clone();
         for mut wanted in self.missing() {
@@ -251,7 +251,7 @@ impl SegmentRepair {
         Ok(())
     }
 
-    /// A batch with this base offset, and the leader epoch that the log has for its last offset.
+    /// Returns a copy of `batch` with `base_offset` and with the leader epoch that the log has for `last_offset`.
     pub(super) fn with_offset_and_epoch(&self, batch: &[u8], base_offset: Offset, last_offset: Offset) -> BytesMut {
         let mut batch = BytesMut::from(batch);
         let epoch = self.target.epochs.epoch_of(last_offset).unwrap_or(LeaderEpoch::NONE);
@@ -265,7 +265,8 @@ impl SegmentRepair {
         path.into()
     }
 
-    /// The file for fetched batches. Opening the log removes it after a crash.
+    /// Returns the path of the temporary file for fetched batches. If a crash leaves the file, opening the
+    /// log removes it.
     pub(super) fn spool_path(&self) -> PathBuf {
         self.path(&TEMPORARY_SUFFIX.repeat(2))
     }

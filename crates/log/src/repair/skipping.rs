@@ -16,7 +16,7 @@ use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
 
-/// What a log knows about the transactions in one segment, without its batches.
+/// The transaction state of one segment that is known without reading the segment's batches.
 #[derive(Debug, Default)]
 pub(crate) struct KnownTransactions {
     /// The producers at the start of the segment.
@@ -25,7 +25,7 @@ pub(crate) struct KnownTransactions {
     pub(crate) at_end: Vec<ActiveProducer>,
     /// The aborted transactions that overlap with the segment.
     pub(crate) aborted: Vec<AbortedTransaction>,
-    /// Whether an index of aborted transactions is corrupt, so that no commit is certain.
+    /// Whether an index of aborted transactions is corrupt. If so, no transaction can be assumed to have committed.
     pub(crate) is_incomplete: bool,
 }
 
@@ -42,7 +42,7 @@ impl SegmentRepair {
     /// outcome of its producer's next transaction.
     ///
     /// # Errors
-    /// Storage.
+    /// Fails on an I/O error.
     pub fn skip(&mut self, now: WallTime) -> Result<(), StorageError> {
         let commits = self.commits_before_gaps()?;
         for offsets in self.missing() {
@@ -71,7 +71,7 @@ impl SegmentRepair {
         Ok(())
     }
 
-    /// The committed transactions whose markers may be in a gap.
+    /// Returns the committed transactions whose markers may be in a gap.
     fn commits_before_gaps(&self) -> Result<Vec<Commit>, StorageError> {
         let known = &self.target.transactions;
         if known.is_incomplete {
@@ -105,7 +105,8 @@ impl SegmentRepair {
                     return;
                 }
                 open.remove(&id);
-                // If the producer's next marker commits, it also ends the earlier records correctly.
+                // A lost commit marker needs no replacement if the producer's next marker is also a commit,
+                // because that marker commits the earlier records too.
                 let is_next = |after| !aborts_of(id).any(|it| (after..header.base_offset).contains(&it.last_offset));
                 commits.retain(|commit| !(is_commit && commit.producer_id == id && is_next(commit.gap_start)));
             })?;

@@ -25,7 +25,7 @@ pub(crate) fn written_end(
     offset: Offset,
     is_sealed: bool,
 ) -> Result<Option<Offset>, StorageError> {
-    // An end below `Offset::MAX` makes the scan accept even a single batch after the invalid one.
+    // With an end offset below `Offset::MAX`, the scan accepts a batch after the invalid one even if it is the last.
     let Some(mut segment) = SegmentBytes::open(fs, path, offset..Offset::MAX - 1, None)? else { return Ok(None) };
     segment.unflushed_from = offset;
     let mut next_valid = None;
@@ -49,7 +49,8 @@ pub(crate) fn written_end(
     Ok(is_corrupt.then_some(offset + Offset::from(records)))
 }
 
-/// Whether a sector has only zeros within `bytes`, which begin at `position` with the batch at `offset`.
+/// Whether any disk sector's part of `bytes` is all zeros, which suggests that the sector was never written.
+/// `bytes` starts at the file position `position`, with the batch whose base offset is `offset`.
 fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     let first_length = SECTOR_BYTES - (position % SECTOR_BYTES as u64) as usize;
@@ -62,7 +63,8 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
 /// Whether a batch of full length without a valid successor is corrupt. In the active segment, an
 /// unexpected offset or leader epoch proves nothing: a power cut may have undone their checkpoints.
 fn is_corrupt(batch: &[u8], header: &BatchHeader, position: u64, offset: Offset, is_sealed: bool) -> bool {
-    // An intact batch usually ends with a zero, which may be all that it has in its last sector.
+    // Ignore the batch's last sector if it is all zeros. An intact batch usually ends with a zero byte, which
+    // may be its only byte in that sector.
     let last_sector = batch.len().saturating_sub((position as usize + batch.len()) % SECTOR_BYTES);
     let written = if batch[last_sector..].iter().all(|byte| *byte == 0) { last_sector } else { batch.len() };
     if has_unwritten_sector(&batch[..written], position, offset) {

@@ -58,8 +58,8 @@ impl SegmentRepair {
     /// Writes the intact and the fetched batches into a new file, syncs it and reads it back.
     ///
     /// # Errors
-    /// Storage, with [`StorageError::is_corruption`] if batches are still missing or the new file is
-    /// not valid. The log is unchanged.
+    /// Fails on an I/O error. Also fails, with an error for which [`StorageError::is_corruption`] is true, if
+    /// batches are still missing or the new file is invalid. The log is unchanged.
     pub fn write(&self, now: WallTime) -> Result<RepairedSegment, StorageError> {
         let storage = &self.target.storage;
         let path = self.path(TEMPORARY_SUFFIX);
@@ -78,7 +78,8 @@ impl SegmentRepair {
         }
         let Range { start, end } = self.target.offsets;
         if !self.target.is_before_gap && self.parts.last().map_or(start, |last| last.offsets.end) < end {
-            // A gap between two segments would look like a lost segment.
+            // Append an empty batch at the last offset, because a gap before the next segment would look like
+            // a lost segment.
             let last = self.with_offset_and_epoch(&filler_batch(0, LeaderEpoch::NONE), end - 1, end - 1);
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
@@ -107,7 +108,7 @@ impl SegmentRepair {
     /// Copies the corrupt bytes of the old file into a new directory, durably.
     ///
     /// # Errors
-    /// Storage.
+    /// Fails on an I/O error.
     pub fn copy_corrupt_bytes(&self, directory: &Path) -> Result<(), StorageError> {
         let fs = &*self.target.storage.fs;
         fs.create_directories(directory).context("create", directory)?;

@@ -8,14 +8,15 @@ use raftsman_types::Offset;
 use super::{FoundBatch, Segment};
 use crate::fs::{File, read_full_at};
 
-/// Each cursor is the end of a verified batch, or 0: the next relative offset in its upper half, and the
-/// position in its lower half. The most recently used cursor is first. A truncation clears all of them.
+/// The places where recent reads ended, most recent first. Each cursor marks the end of a verified batch,
+/// with the next relative offset in its upper 32 bits and the file position in its lower 32 bits. An unused
+/// cursor is 0. A truncation clears all cursors.
 #[derive(Debug, Default)]
 pub(super) struct ReadCursors([AtomicU64; 4]);
 
 impl Segment {
-    /// The batch that begins at `offset`, if an earlier read ended there. For anything unexpected, such as a
-    /// gap or a read error, this returns `None` and leaves the diagnosis to [`Segment::find`].
+    /// Returns the batch that begins at `offset`, if an earlier read ended there. For anything unexpected,
+    /// such as a gap or a read error, this returns `None` and leaves the diagnosis to [`Segment::find`].
     pub(crate) fn find_at_cursor(&self, file: &dyn File, offset: Offset) -> Option<FoundBatch> {
         let mut cursors = self.cursors.0.iter().map(|cursor| cursor.load(Ordering::Relaxed));
         let position = u64::from(cursors.find(|cursor| self.is_at(*cursor, offset))? as u32);

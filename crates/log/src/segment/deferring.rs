@@ -25,7 +25,7 @@ pub(crate) struct Deferral {
 }
 
 impl Segment {
-    /// Adds an append to the deferred writes, if that is allowed.
+    /// Adds an append to the deferred writes. Returns false if the append has to be written immediately instead.
     pub(super) fn defer(&mut self, bytes: &Bytes, headers: &[BatchHeader], deferral: Option<&Deferral>) -> bool {
         let (Some(deferral), Some(first)) = (deferral, headers.first()) else { return false };
         let (appends, waiting) = self.pending.as_ref().map_or((0, 0), |pending| (pending.len(), pending.bytes()));
@@ -62,7 +62,7 @@ impl Segment {
         Ok(())
     }
 
-    /// The deferred writes that a flush starting now has to write before its sync.
+    /// Returns the deferred writes that a flush starting now has to write before its sync.
     pub(crate) fn due_writes(&self) -> Option<DueWrites> {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }

@@ -33,12 +33,12 @@ impl From<StorageError> for FindError {
 }
 
 impl Segment {
-    /// Where to start searching for `offset`: at or before its batch.
+    /// Returns a file position at or before the batch that contains `offset`, from which to start a search.
     pub(crate) fn floor_position(&self, storage: &LogStorage, offset: Offset) -> Result<u64, StorageError> {
         Ok(self.floor(storage, offset)?.map_or(0, |(position, _)| position))
     }
 
-    /// Like [`Segment::floor_position`], but uses an index entry only if its batch confirms it.
+    /// Like [`Segment::floor_position`], but uses an index entry only if it matches the batch that it points to.
     pub(crate) fn checked_floor_position(&self, storage: &LogStorage, offset: Offset) -> Result<u64, StorageError> {
         let Some((position, last_offset)) = self.floor(storage, offset)? else { return Ok(0) };
         let file = self.reader(storage)?;
@@ -47,7 +47,7 @@ impl Segment {
         Ok(scanner.seek_indexed(last_offset)?.map_or(0, |_| position))
     }
 
-    /// The index entry at or below `offset`: position and last offset of its batch.
+    /// Returns the file position and the last offset of the closest indexed batch at or below `offset`.
     fn floor(&self, storage: &LogStorage, offset: Offset) -> Result<Option<(u64, Offset)>, StorageError> {
         let entry = self.offset_index.floor(storage, self.base_offset, offset - self.base_offset)?;
         let found = entry.map(|entry| (u64::from(entry.position), self.base_offset + i64::from(entry.relative_offset)));
@@ -61,9 +61,9 @@ impl Segment {
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// Checks a batch that was found for `offset` after a gap. Compaction leaves gaps, but so does corruption that
-    /// moved later batches forward. In the latter case the index disagrees, and the order of offsets breaks somewhere
-    /// in the rest of the segment. If the order holds up to the end, the index is wrong.
+    /// Checks whether the offset gap before `found`, the batch found for `offset`, is due to compaction or to
+    /// corrupt base offsets. It is corruption if the index disagrees with the batch and the offsets in the
+    /// rest of the segment are out of order. If they are in order, only the index is wrong.
     pub(crate) fn check_gap(
         &self,
         storage: &LogStorage,
@@ -97,8 +97,8 @@ impl Segment {
         Err(FindError::Corrupt { path, position: found.position, source })
     }
 
-    /// An offset at or before the first record with at least `timestamp`. Uses an entry of the time
-    /// index only if its batch confirms it.
+    /// Returns an offset at or before the first record with at least `timestamp`. Uses an entry of the time
+    /// index only if it matches the batch that it points to.
     pub(crate) fn floor_offset_for_timestamp(
         &self,
         storage: &LogStorage,
@@ -124,14 +124,15 @@ impl Segment {
     ) -> Result<bool, StorageError> {
         let offset = self.base_offset + i64::from(entry.relative_offset);
         match self.find(storage, file, offset) {
-            // Kafka before 3.7 names the first record with the timestamp, not the batch's last one.
+            // Before Kafka 3.7, an entry has the offset of the first record with the timestamp, not the
+            // batch's last offset.
             Ok(Some(found)) => Ok(found.header.base_offset <= offset && found.header.max_timestamp == entry.timestamp),
             Ok(None) | Err(FindError::Corrupt { .. }) => Ok(false),
             Err(FindError::Storage(error)) => Err(error),
         }
     }
 
-    /// The first batch that ends at or after `offset`.
+    /// Returns the first batch that ends at or after `offset`.
     pub(crate) fn find(
         &self,
         storage: &LogStorage,
@@ -142,7 +143,7 @@ impl Segment {
         let floor = self.floor(storage, offset)?;
         let found = self.find_from(file, &path, floor, offset);
         let Some((from, _)) = floor else { return found };
-        // The batch of a correct entry ends at or before the searched offset.
+        // Detect a wrong index entry. A correct entry points to a batch that ends at or before `offset`.
         let misled = match &found {
             Ok(Some(found)) => found.position == from && found.header.last_offset() > offset,
             Ok(None) => true,
@@ -156,8 +157,7 @@ impl Segment {
         found
     }
 
-    /// The end offset of the last batch before `position`, or the segment's base offset if there is
-    /// none.
+    /// Returns the end offset of the last batch before `position`, or the segment's base offset if there is none.
     pub(crate) fn end_before(&self, storage: &LogStorage, file: &dyn File, position: u64) -> Result<Offset, FindError> {
         let path = self.path(storage);
         let mut scanner = BatchScanner::new(file, &path, 0, position, LOOKUP_BLOCK_BYTES);

@@ -45,7 +45,7 @@ impl Segment {
         let mut at_start = BatchScanner::new(&*file, &path, 0, size, LOOKUP_BLOCK_BYTES);
         match at_start.header()? {
             Scanned::Batch(first) => segment.first_timestamp = first.max_timestamp,
-            // Kafka may have switched to v2 within a segment, after these messages.
+            // Report messages of format 0 or 1 at the segment's start, even though v2 batches may follow them.
             Scanned::Bad(problem) if at_start.legacy_message()?.is_some() => {
                 return Ok((segment, WalkEnd { position: 0, problem: Some(problem) }, base_offset));
             }
@@ -91,7 +91,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Whether the newest time entry can be the largest timestamp up to the last indexed batch.
+    /// Whether the newest time index entry is consistent with `indexed`, the last batch in the offset index.
+    /// The entry's timestamp must not be lower than the batch's.
     fn is_covered_by(&self, newest: Option<&TimeEntry>, indexed: &BatchHeader) -> bool {
         match newest {
             Some(time) => indexed.record_count == 0 || indexed.max_timestamp <= time.timestamp,
@@ -132,7 +133,7 @@ impl Segment {
         })
     }
 
-    /// A segment of which only the file size is known. Call `rebuild` next.
+    /// Creates a segment for an existing file of `size` bytes, without reading the file. Call `rebuild` next.
     pub(crate) fn unread(storage: &LogStorage, base_offset: Offset, size: u64, now: WallTime) -> Segment {
         Segment::new(storage, base_offset, size, now)
     }
@@ -154,7 +155,7 @@ impl Segment {
         let mut too_far = false;
         self.bytes_since_index_entry = 0;
         let mut end = walk(&mut scanner, known, depth, |position, header| {
-            // An index entry cannot represent this offset, so no leader writes such a segment.
+            // Stop at an offset that is too far from the base offset for an index entry. No leader writes one.
             too_far = header.last_offset() - base_offset > i64::from(i32::MAX);
             if too_far {
                 return Ok(ControlFlow::Break(()));

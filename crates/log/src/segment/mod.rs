@@ -48,7 +48,7 @@ pub(crate) struct Segment {
     pub(crate) journalled_size: u64,
     /// Deferred writes, which the next flush of the file has to write.
     pending: Option<PendingWrites>,
-    /// Usually open only while the segment is in use or has something to flush.
+    /// The segment's `.log` file. It is usually open only while the segment is in use or has unflushed data.
     file: SegmentFile,
     /// Whether writes should stay in the page cache.
     pub(crate) caches_writes: bool,
@@ -74,9 +74,9 @@ pub(crate) struct Segment {
     /// The first batch's timestamp, or -1 if there is none. `segment.ms` counts from it.
     first_timestamp: i64,
     created: WallTime,
-    /// Gives each log a different share of `segment.jitter.ms`.
+    /// The seed for the roll jitter (`segment.jitter.ms`). It differs between logs.
     jitter_seed: u32,
-    /// Whether the index files may still be from an earlier process.
+    /// Whether the indexes were built anew, so that the index files on disk may be stale.
     index_is_new: bool,
 }
 
@@ -166,9 +166,8 @@ impl Segment {
         self.transactions.write_pending(storage, self.base_offset)
     }
 
-    /// Appends batches whose offsets and epochs are set: with one write, or with none yet if the
-    /// write is deferred. After an error nothing of them is left, unless truncating the file
-    /// failed, too.
+    /// Appends batches whose offsets and epochs are set, in a single write that may be deferred. After an
+    /// error none of the batches remain in the file, unless truncating the file failed too.
     pub(crate) fn append(
         &mut self,
         storage: &LogStorage,
@@ -216,8 +215,8 @@ impl Segment {
             || last_offset - self.base_offset > i64::from(i32::MAX)
     }
 
-    /// `segment.ms` minus this segment's share of `segment.jitter.ms`, so that logs created together do not all roll at
-    /// the same time. The share is derived from the log's name and the base offset and needs no randomness.
+    /// Returns `segment.ms` minus a jitter below `segment.jitter.ms`, so that logs created together do not
+    /// all roll at the same time. The jitter is derived from the log's name and the base offset.
     pub(crate) fn lifetime_ms(&self, limits: &crate::LogConfig) -> i64 {
         let range = limits.segment_jitter_ms.min(limits.segment_ms);
         if range <= 0 {
@@ -254,8 +253,8 @@ impl Segment {
         Ok(())
     }
 
-    /// The contents of the index files of a new compacted segment, which gets no more batches.
-    /// `None` for a file that is not needed.
+    /// Takes the contents of the offset, time and transaction index files of a finished compacted segment. An
+    /// element is `None` if that file is not needed.
     pub(crate) fn take_index_contents(&mut self) -> [Option<Vec<u8>>; 3] {
         self.push_time_entry();
         self.index_is_new = false;
@@ -295,8 +294,8 @@ impl Segment {
             || self.transactions.pending() > 0
     }
 
-    /// Writes the indexes of a segment that may get more batches after the log is opened again.
-    /// Without entries no files are kept, because small logs are numerous.
+    /// Writes the indexes of a segment that may get more batches after the log is opened again. If the offset
+    /// index is empty, its file and the time index's are removed, because a broker can have many small logs.
     pub(crate) fn close_indexes(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
         if self.offset_index.len() > 0 {
             self.offset_index.seal(storage, self.base_offset, false)?;
@@ -312,8 +311,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Removes everything from `position` on, where the batch with `offset` begins, and syncs the
-    /// file. If there is no disk space even for that, the segment is unchanged.
+    /// Removes everything from `position` on, where the batch with `offset` begins, and syncs the file. If
+    /// the truncation fails on a full disk, the segment is unchanged.
     pub(crate) fn truncate(
         &mut self,
         storage: &LogStorage,
@@ -326,7 +325,7 @@ impl Segment {
         self.forget_from(storage, position, offset, index_interval_bytes).map_err(StorageError::into_permanent)
     }
 
-    /// Syncs the truncated file and restores the state as of that position.
+    /// Syncs the truncated file, and rolls the segment's size, indexes and timestamps back to `position`.
     fn forget_from(
         &mut self,
         storage: &LogStorage,
@@ -342,7 +341,7 @@ impl Segment {
         self.journalled_size = 0;
         let base_offset = self.base_offset;
         match self.transactions.truncate(storage, base_offset, offset) {
-            // The log restores its producers next, which rebuilds the index.
+            // A corrupt index can be discarded: the log rebuilds it next, while restoring the producer state.
             Err(error) if error.is_corruption() => self.discard_transaction_index(storage)?,
             truncated => truncated?,
         }
@@ -378,12 +377,12 @@ impl Segment {
         Ok(())
     }
 
-    /// The file, opened if necessary.
+    /// Returns the segment file, and opens it if necessary.
     pub(crate) fn file(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         self.file.get(&*storage.fs, || self.path(storage), OpenMode::ReadWrite)
     }
 
-    /// The file, for a write that has to be flushed.
+    /// Returns the segment file for writing, and marks it as unsynced.
     pub(crate) fn file_to_write(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         let file = self.file(storage)?;
         // The file is marked as unsynced before the write. The file cannot be closed in between, because it is held
@@ -393,7 +392,7 @@ impl Segment {
         Ok(file)
     }
 
-    /// The file for one read, including deferred writes.
+    /// Returns a read-only view of the segment file that includes the deferred writes. Use it for one read only.
     pub(crate) fn reader(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         Ok(Arc::new(self.borrowed_reader(storage)?.into_owned()))
     }
@@ -441,12 +440,12 @@ impl Segment {
         ]
     }
 
-    /// When the newest record was written: its timestamp, or the file's if records have none.
+    /// Returns the largest record timestamp, or the file's modification time if the records have no timestamps.
     pub(crate) fn newest(&self, storage: &LogStorage) -> Result<i64, StorageError> {
         if self.max_timestamp != NO_TIMESTAMP && !self.is_incomplete {
             return Ok(self.max_timestamp);
         }
-        // The timestamps after a corrupt batch are unknown.
+        // The modification time also stands in for the unknown timestamps after a corrupt batch.
         Ok(self.modified(storage)?.max(self.max_timestamp))
     }
 
@@ -466,8 +465,8 @@ impl Segment {
         storage.sync_directory()
     }
 
-    /// Removes the segment's files. The caller has to sync the directory. If there is no disk space
-    /// even for that, the segment is unchanged.
+    /// Removes the segment's files. The caller has to sync the directory. If the `.log` file cannot be
+    /// removed on a full disk, the segment is unchanged.
     pub(crate) fn remove_files(&self, storage: &LogStorage) -> Result<(), StorageError> {
         let path = self.path(storage);
         remove_if_exists(&*storage.fs, &path)?;

@@ -17,7 +17,7 @@ use crate::tail_cache::CacheBudget;
 /// The deferred writes at the end of a segment.
 #[derive(Debug)]
 pub(crate) struct PendingWrites {
-    /// Position in the file of the first piece.
+    /// The file position of the first deferred append.
     start: u64,
     pieces: VecDeque<DeferredAppend>,
     bytes: u64,
@@ -31,7 +31,8 @@ struct DeferredAppend {
     bytes: Bytes,
 }
 
-/// Shared by the log and its running flushes. Every write to the file after `start` holds the lock.
+/// The write progress that the log shares with its running flushes. `state` must be locked for every write to
+/// the file beyond `PendingWrites::start`.
 #[derive(Debug)]
 struct SharedWriteState {
     state: Mutex<WriteState>,
@@ -41,7 +42,7 @@ struct SharedWriteState {
 struct WriteState {
     /// The file is written up to this position.
     written: u64,
-    /// Set when the log has written or discarded the rest: flushes must not write any more.
+    /// Set when the log has written or discarded all remaining deferred appends. Flushes then must not write any more.
     closed: bool,
 }
 
@@ -52,7 +53,7 @@ impl SharedWriteState {
     }
 }
 
-/// The pieces that one flush has to write.
+/// The deferred appends that one flush has to write.
 #[derive(Debug)]
 pub(crate) struct DueWrites {
     start: u64,
@@ -65,7 +66,8 @@ impl DueWrites {
         self.pieces.iter().map(Bytes::len).sum()
     }
 
-    /// Writes the pieces that are not in the file yet. Does nothing if the log has already written or discarded them.
+    /// Writes the deferred appends that are not in the file yet. Does nothing if the log has already written
+    /// or discarded them.
     pub(crate) fn write(&self, file: &dyn File) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
         if write_state.closed {
@@ -85,7 +87,7 @@ fn write_from(pieces: &[Bytes], start: u64, write_state: &mut WriteState, file: 
     Ok(())
 }
 
-/// The pieces without their first `bytes` bytes.
+/// Returns the pieces without their first `bytes` bytes.
 fn cut_front(pieces: &[Bytes], mut bytes: u64) -> Vec<Bytes> {
     let mut rest = Vec::with_capacity(pieces.len());
     for piece in pieces {
@@ -99,7 +101,7 @@ fn cut_front(pieces: &[Bytes], mut bytes: u64) -> Vec<Bytes> {
 }
 
 impl PendingWrites {
-    /// Starts empty, after a file of length `start`.
+    /// Creates an empty queue of deferred writes for a file of length `start`.
     pub(crate) fn new(start: u64, budget: Option<Arc<CacheBudget>>) -> PendingWrites {
         let state = Mutex::new(WriteState { written: start, closed: false });
         PendingWrites {
@@ -128,7 +130,7 @@ impl PendingWrites {
         self.pieces.front().map(|piece| piece.base_offset)
     }
 
-    /// Adds a piece. Returns false if the memory budget does not allow it.
+    /// Adds a deferred append. Returns false if the memory budget does not allow it.
     pub(crate) fn push(&mut self, base_offset: Offset, bytes: &Bytes) -> bool {
         let granted = self.budget.as_ref().is_none_or(|budget| budget.try_charge(bytes.len()));
         if granted {
@@ -138,7 +140,7 @@ impl PendingWrites {
         granted
     }
 
-    /// What a flush that starts now has to write.
+    /// Returns the deferred appends that a flush starting now has to write.
     pub(crate) fn due(&self) -> DueWrites {
         DueWrites { start: self.start, pieces: self.all(), write_state: Arc::clone(&self.write_state) }
     }

@@ -9,11 +9,11 @@ use crate::fs::{File, OpenMode, read_full_at};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry};
 use crate::storage::LogStorage;
 
-/// A segment's files as of one moment. They are opened by name, which reveals a removed file that
-/// the log still has open.
+/// A snapshot of a segment's files for scrubbing. The files are opened again by name, to detect a file that
+/// was removed while the log still has it open.
 #[derive(Debug)]
 pub(crate) struct ScrubbedFiles {
-    /// Includes the deferred writes. `None` if the file is missing.
+    /// A reader of the `.log` file and its deferred writes, or `None` if the file is missing.
     pub(crate) batches: Option<SegmentReader<'static>>,
     pub(crate) offset_index: IndexFile,
     pub(crate) time_index: IndexFile,
@@ -49,7 +49,7 @@ impl Segment {
 }
 
 impl IndexFile {
-    /// The entries that the log has written. `None` if the file is missing, too short or unreadable.
+    /// Returns the entries that the log has written. `None` if the file is missing, too short or unreadable.
     pub(crate) fn entries<E: IndexEntry>(&self) -> Option<Vec<E>> {
         let mut bytes = vec![0; self.written_entries * E::BYTES];
         let length = self.file.as_deref().map_or(Ok(0), |file| read_full_at(file, &mut bytes, 0));

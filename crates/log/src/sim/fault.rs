@@ -3,7 +3,7 @@ use std::io::{self, ErrorKind};
 /// What a power cut leaves of a file's unsynced content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survival {
-    /// Nothing: the file has the content of the last sync.
+    /// No unsynced bytes survive: the file has the content of the last sync.
     Lost,
     All,
     /// Only this many of the unsynced bytes survive, as after a torn write.

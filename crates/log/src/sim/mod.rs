@@ -34,8 +34,8 @@ impl MemoryFs {
         self.crash_with(|_| Survival::Lost);
     }
 
-    /// Like [`MemoryFs::crash`], but `survival` decides for each file what is left of its unsynced
-    /// bytes, whose number it is given. Unsynced names are always lost.
+    /// Like [`MemoryFs::crash`], but calls `survival` with each file's number of unsynced bytes to decide
+    /// which of them survive. Unsynced directory entries are always lost.
     pub fn crash_with(&self, mut survival: impl FnMut(usize) -> Survival) {
         let mut state = self.state();
         let mut ids: Vec<u64> = state.inodes.keys().copied().collect();
@@ -83,8 +83,8 @@ impl MemoryFs {
         self.state().capacity = bytes;
     }
 
-    /// Makes every existing file cold: reads that must not wait for a disk fail until another read
-    /// has loaded the file. With `reports_cold` false the file system does not report what is in
+    /// Evicts every file from the simulated page cache: reads that must not wait for a disk fail until
+    /// another read has loaded the file. With `reports_cold` false the file system does not report what is in
     /// memory, so such reads always fail.
     pub fn make_cold(&self, reports_cold: bool) {
         let mut state = self.state();
@@ -96,7 +96,7 @@ impl MemoryFs {
         }
     }
 
-    /// The threads that waited for a cold file, one entry for each wait.
+    /// The threads that waited for a file that was not in the page cache, one entry for each wait.
     pub fn waited(&self) -> Vec<ThreadId> {
         self.state().waited.clone()
     }

@@ -27,13 +27,13 @@ pub(super) struct FsState {
     pub(super) changes: u64,
     /// The limit for the total size of all files.
     pub(super) capacity: Option<u64>,
-    /// Whether the file system reports which files are cold.
+    /// Whether the file system reports which files are not in the page cache.
     pub(super) reports_cold: bool,
     pub(super) is_case_insensitive: bool,
-    /// Threads that read a cold file.
+    /// Threads that read a file that was not in the page cache.
     pub(super) waited: Vec<ThreadId>,
-    /// Paths of the open handles, their limit, and how many more may be opened regardless of how
-    /// many are closed.
+    /// The paths of the open handles. `max_handles` limits how many are open at once, and `handles_left`
+    /// limits the total number of further opens.
     pub(super) handles: Arc<Mutex<Vec<PathBuf>>>,
     pub(super) max_handles: usize,
     pub(super) handles_left: u64,
@@ -107,7 +107,7 @@ impl Default for FsState {
 }
 
 impl FileContent {
-    /// Treats unsynced data as written although the disk has zeros.
+    /// Simulates a failed write-back: marks the unsynced data as clean, but stores zeros on the disk in its place.
     pub(super) fn lose_unsynced(&mut self) {
         self.durable.truncate(self.dirty_from);
         self.durable.resize(self.current.len(), 0);
@@ -268,7 +268,7 @@ impl FsState {
         Ok(id)
     }
 
-    /// The directory that contains `path`, and its name there.
+    /// Returns the inode of the parent directory of `path`, and the name of the entry in that directory.
     pub(super) fn find_parent(&self, path: &Path) -> io::Result<(u64, String)> {
         let mut names = names(path)?;
         let name = names.pop().ok_or(ErrorKind::InvalidInput)?;
@@ -279,7 +279,7 @@ impl FsState {
         Ok((id, self.stored_name(id, name)))
     }
 
-    /// The spelling that an existing entry of a directory has for this name.
+    /// Returns `name` as the directory's existing entry spells it, which can differ on a case-insensitive file system.
     pub(super) fn stored_name(&self, directory: u64, name: String) -> String {
         if !self.is_case_insensitive {
             return name;

@@ -40,7 +40,7 @@ impl MemoryFs {
     /// but it is never written, so a power cut loses it.
     ///
     /// # Errors
-    /// `NotFound` for an absent file.
+    /// Returns `NotFound` if the file does not exist.
     pub fn fail_write_back(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         let id = state.find(path)?;

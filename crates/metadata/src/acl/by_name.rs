@@ -1,5 +1,5 @@
-//! The ACLs of one type of resource, in a tree of the names' bytes. One walk along a name finds its
-//! literal ACLs and those of all its prefixes, and allocates nothing. A change copies only the
+//! A radix tree that indexes the ACLs of one resource type by resource name. One lookup finds a
+//! name's literal ACLs and those of all its prefixes, without allocating. A change copies only the
 //! nodes on its path.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -11,7 +11,7 @@ use raftsman_types::Uuid;
 use super::entry::{Acl, Hosts, USER, WILDCARD};
 use super::permissions::PatternType;
 
-/// An ACL of an image.
+/// An ACL with its id and its parsed host.
 #[derive(Debug)]
 pub(super) struct Rule {
     pub id: Uuid,
@@ -37,7 +37,7 @@ fn hash(user: Option<&str>) -> u64 {
 }
 
 impl Rules {
-    /// Ordered by user and id.
+    /// Returns all rules, ordered by user and id.
     pub fn all(&self) -> Vec<&Rule> {
         let mut all: Vec<&Rule> = self.0.iter().map(|(_, rule)| &**rule).collect();
         all.sort_unstable_by_key(|&rule| (rule.user(), rule.id));
@@ -63,7 +63,7 @@ impl Rules {
 pub(super) struct NameTree {
     /// The bytes of the name between the parent and this node.
     label: Vec<u8>,
-    /// Ordered by the first bytes of their labels.
+    /// The child nodes, each with the first byte of its label, sorted by that byte.
     children: Vec<(u8, Arc<NameTree>)>,
     literal: Rules,
     prefixed: Rules,
@@ -95,7 +95,7 @@ impl NameTree {
         on_path.chain(wildcard.map(|(node, _)| &node.literal)).filter(|rules| !rules.0.is_empty())
     }
 
-    /// The nodes of the name's prefixes, each with the part of the name that follows.
+    /// Returns the nodes from the root towards `name`, each with the part of `name` that is not matched yet.
     fn path<'a, 'n>(&'a self, name: &'n str) -> impl Iterator<Item = (&'a NameTree, &'n [u8])> {
         std::iter::successors(Some((self, name.as_bytes())), |&(node, rest)| {
             let child = &*node.children[node.child(*rest.first()?).ok()?].1;

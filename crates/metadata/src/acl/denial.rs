@@ -17,10 +17,10 @@ pub struct Denial<'a> {
     pub caller: &'a Caller,
     pub operation: Operation,
     pub resource_type: ResourceType,
-    /// `None` if any resource of the type would have been enough.
+    /// The resource's name, or `None` if the permission on any resource of the type would have been enough.
     pub name: Option<&'a str>,
     pub cause: DenialCause<'a>,
-    /// `false` if the authorizer only logs, so that the request was allowed.
+    /// Whether the request was denied. False with `authorizer.log.only`, which logs the denial but allows the request.
     pub is_enforced: bool,
 }
 
@@ -58,8 +58,8 @@ impl fmt::Display for Denial<'_> {
 }
 
 impl Denial<'_> {
-    /// The command that grants this permission and no other. There is none for a name that the command would
-    /// read as a wildcard, or that the log cannot show as it is.
+    /// Returns the command line that grants exactly this permission. Returns `None` if the command
+    /// would read a name as a wildcard, or if a name cannot be logged verbatim.
     fn command(&self, principal: &str) -> Option<String> {
         let name = self.name.unwrap_or("NAME");
         let is_exact = |text: &str| {

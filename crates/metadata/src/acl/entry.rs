@@ -26,7 +26,8 @@ pub struct Acl {
 }
 
 impl Acl {
-    /// Allows a user, named without `User:`, an operation on one resource from any host.
+    /// Creates an ACL that allows `user` to perform an operation on one resource from any host.
+    /// `user` has no `User:` prefix.
     pub fn allow(user: &str, operation: Operation, resource: Resource<'_>) -> Acl {
         Acl {
             principal: format!("{USER}{user}").into(),
@@ -39,7 +40,7 @@ impl Acl {
         }
     }
 
-    /// The opposite of [`Acl::allow`].
+    /// Like [`Acl::allow`], but creates a DENY ACL.
     pub fn deny(user: &str, operation: Operation, resource: Resource<'_>) -> Acl {
         Acl { permission: Permission::Deny, ..Acl::allow(user, operation, resource) }
     }

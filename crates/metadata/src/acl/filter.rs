@@ -19,6 +19,8 @@ impl AclFilter<'_> {
     /// The pattern type that selects all ACLs that apply to the named resource.
     pub const MATCH: i8 = 2;
 
+    /// Validates the filter's numeric codes.
+    ///
     /// # Errors
     /// Kafka's error message if a code is unknown.
     pub fn check(&self) -> Result<(), &'static str> {

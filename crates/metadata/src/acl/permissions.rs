@@ -133,7 +133,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Kafka's operations on such a resource.
+    /// Returns the operations that Kafka defines for this resource's type.
     pub fn operations(self) -> &'static [Operation] {
         self.resource_type().operations()
     }
@@ -156,7 +156,7 @@ impl ResourceType {
         }
     }
 
-    /// What `kafka-acls --producer` allows on such a resource.
+    /// Returns the operations that `kafka-acls --producer` allows on this resource type.
     pub fn of_producer(self) -> &'static [Operation] {
         match self {
             ResourceType::Topic => &[Operation::Write, Operation::Describe, Operation::Create],
@@ -165,7 +165,7 @@ impl ResourceType {
         }
     }
 
-    /// What `kafka-acls --consumer` allows on such a resource.
+    /// Returns the operations that `kafka-acls --consumer` allows on this resource type.
     pub fn of_consumer(self) -> &'static [Operation] {
         match self {
             ResourceType::Topic => &[Operation::Read, Operation::Describe],

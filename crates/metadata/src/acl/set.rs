@@ -9,7 +9,7 @@ use super::entry::{Acl, Hosts, USER, WILDCARD};
 use super::filter::AclFilter;
 use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
-/// All ACLs of an image. A clone shares everything, and comparing skips what is shared.
+/// All ACLs of a metadata image. Clones share their data, which makes cloning and comparing cheap.
 #[derive(Debug, Clone, Default)]
 pub struct Acls(Arc<Indexes>);
 
@@ -51,7 +51,7 @@ impl Acls {
         self.0.by_principal.contains_key(acl)
     }
 
-    /// Ordered by id.
+    /// Iterates over all ACLs in the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Arc<Acl>)> {
         self.0.by_id.iter().map(|(id, acl)| (*id, acl))
     }
@@ -68,7 +68,7 @@ impl Acls {
         candidates.filter(move |rule| filter.matches(&rule.acl)).map(|rule| (rule.id, &rule.acl))
     }
 
-    /// Has no effect if the id or an equal ACL exists.
+    /// Adds an ACL, unless its id or an equal ACL already exists.
     pub(crate) fn insert(&mut self, id: Uuid, acl: &Arc<Acl>) {
         if self.get(id).is_some() || self.contains(acl) {
             return;
@@ -103,14 +103,14 @@ impl Acls {
         verdict
     }
 
-    /// Whether a DENY matches, whatever its host.
+    /// Whether any DENY ACL matches the user, operation and resource, ignoring the ACL's host.
     pub(crate) fn deny_from_some_host(&self, asked: AccessRequest<'_>, resource: Resource<'_>) -> bool {
         let lists = self.0.by_name[tree_index(resource.resource_type())].covering(resource.name());
         let mut rules = lists.flat_map(|rules| rules.of(asked.user));
         rules.any(|rule| rule.acl.permission == Permission::Deny && rule.acl.includes(asked.operation))
     }
 
-    /// Whether an ALLOW covers some resource of the type that no DENY covers.
+    /// Whether the ACLs allow the request on at least one resource of this type, taking DENY ACLs into account.
     pub(crate) fn allow_any(&self, asked: AccessRequest<'_>, resource_type: ResourceType) -> bool {
         let is_overruled = |allow: &Acl| {
             let is_one_name = allow.pattern_type == PatternType::Literal && *allow.name != *WILDCARD;

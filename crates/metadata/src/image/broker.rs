@@ -38,7 +38,7 @@ pub struct BrokerRegistration {
     pub broker_epoch: BrokerEpoch,
     /// A random id that the process chose when it started.
     pub incarnation: IncarnationId,
-    /// The inter-broker listener comes first.
+    /// The broker's advertised listeners, with the inter-broker listener first.
     pub listeners: Vec<Listener>,
     pub inter_broker_listener: Arc<str>,
     /// Used to spread replicas over racks (KIP-36).
@@ -65,9 +65,8 @@ impl BrokerRegistration {
         self.listeners.iter().find(|l| &*l.name == name)
     }
 
-    /// Whether the broker can use a replica that is in this directory, according to its
-    /// registration. If the directory is not known (zero), that is certain only while no directory
-    /// is offline.
+    /// Whether `directory` is one of the broker's online log directories. An unknown directory (the
+    /// zero id) is treated as online only if the broker has no offline directory.
     pub fn reaches(&self, directory: DirectoryId) -> bool {
         let is_anywhere = directory == DirectoryId::ZERO && self.offline_directories.is_empty();
         is_anywhere || self.directories.contains(&directory)

@@ -8,8 +8,8 @@ use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, Remot
 /// A deleted topic that can still be undeleted. Brokers keep the files of its replicas until it expires.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeletedTopic {
-    /// The topic at its deletion, except that brokers without the files are no
-    /// [`holders`](PartitionImage::holders) any more.
+    /// The topic's state when it was deleted. Brokers that have since lost their files are removed
+    /// from its [`holders`](PartitionImage::holders).
     pub topic: Arc<TopicImage>,
     pub settings: Arc<Settings>,
     pub remote_logs: OrdMap<i32, Arc<RemoteLog>>,
@@ -50,8 +50,8 @@ impl DeletedTopic {
 }
 
 impl PartitionImage {
-    /// The replicas that have every committed record, the leader first. If there are none, the last
-    /// known leader, which an election would fall back on.
+    /// Returns the replicas that have every committed record: the leader, then the ISR and the ELR.
+    /// If there are none, returns the last known leader, which an election would fall back on.
     pub fn holders(&self) -> Vec<BrokerId> {
         let followers = self.isr.iter().chain(&self.elr).copied().filter(|id| Some(*id) != self.leader);
         let holders: Vec<BrokerId> = self.leader.into_iter().chain(followers).collect();

@@ -37,14 +37,14 @@ impl fmt::Display for Slowness {
     }
 }
 
-/// A demoted broker keeps replicating, but leads only partitions that no other broker can lead. The
-/// demotion ends with the broker's registration at the latest.
+/// The demotion of a slow broker. A demoted broker keeps replicating, but leads only partitions that no other broker
+/// can lead. The demotion ends at the latest when the broker's registration ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Demotion {
     pub slowness: Slowness,
     /// How long the broker has to work normally before the demotion ends.
     pub quiet_period_ms: u32,
-    /// Whether the broker belongs in all its ISRs for now, because another broker is about to stop.
+    /// Whether the demoted broker is temporarily allowed in all its ISRs, because another broker is about to stop.
     pub stays_in_sync: bool,
 }
 
@@ -53,13 +53,14 @@ impl MetadataImage {
         self.demotions.contains_key(&id)
     }
 
-    /// The smallest ISR that a demotion leaves: `min.insync.replicas`, and at least two.
+    /// Returns how many in-sync replicas must remain when a demoted broker is removed from the ISR:
+    /// `min.insync.replicas`, but at least two.
     pub fn min_isr_without_demoted(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         self.min_insync_replicas(topic, partition).max(2)
     }
 
-    /// Whether a replica belongs outside the ISR, because its broker is demoted and the other in-sync
-    /// replicas are enough. The controller removes such a replica, and the leader does not add it.
+    /// Whether the replica on broker `id` should be kept out of the ISR, because the broker is demoted and enough other
+    /// replicas are in sync. The controller removes such a replica, and the leader does not add it back.
     pub fn is_spare(&self, topic: &TopicImage, partition: &PartitionImage, id: BrokerId) -> bool {
         if self.demotions.get(&id).is_none_or(|demotion| demotion.stays_in_sync) {
             return false;

@@ -14,9 +14,10 @@ const MAX_ACTIVATIONS: usize = 1000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Activation {
     pub controller: BrokerId,
-    /// The version that the activation created.
+    /// The controller epoch, which is the metadata version that the activation created.
     pub epoch: u64,
-    /// Distinguishes activations with the same epoch. `None` below `raftsman.metadata.version` 4.
+    /// The time of the activation, which distinguishes activations with the same epoch. It is `None` below
+    /// `raftsman.metadata.version` 4.
     pub time: Option<WallTime>,
 }
 
@@ -24,7 +25,7 @@ pub struct Activation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MetadataPosition {
     pub version: u64,
-    /// The last activation up to that version.
+    /// The last controller activation at or before `version`.
     pub activation: Activation,
 }
 
@@ -40,7 +41,7 @@ pub enum Ancestry {
 }
 
 impl MetadataImage {
-    /// Whether activations have a time, and are remembered.
+    /// Whether the finalized feature level lets the image keep a timestamped history of controller activations.
     pub fn remembers_activations(&self) -> bool {
         self.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
     }
@@ -54,7 +55,7 @@ impl MetadataImage {
         }
     }
 
-    /// `None` before the first activation.
+    /// Returns this image's version and latest controller activation, or `None` if no controller has been active yet.
     pub fn position(&self) -> Option<MetadataPosition> {
         Some(MetadataPosition { version: self.version, activation: self.activation_at(self.version)? })
     }

@@ -12,11 +12,11 @@ use crate::{CopyFailure, LinkState, MetadataImage, TopicImage};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     pub id: Uuid,
-    /// Rises with every change, and fences the link coordinator's requests.
+    /// The link epoch. It increases when the link changes, so that stale requests of the link coordinator are fenced.
     pub epoch: i64,
     pub state: LinkState,
     pub source_cluster_id: Arc<str>,
-    /// The principal that configured the link. New topics need its permissions.
+    /// The principal that configured the link. The creation of new mirror topics is authorized as this principal.
     pub owner: Principal,
     pub owner_address: Option<IpAddr>,
     pub settings: LinkSettings,
@@ -35,8 +35,8 @@ pub struct MovedOffset {
     pub partition: i32,
     /// Where the group stopped in the source.
     pub source_offset: Offset,
-    /// Whether the source has a later commit. Otherwise the application has moved to this cluster, and
-    /// its offset here is ahead.
+    /// True if the group has a later commit in the source cluster. False if the application has moved to this cluster,
+    /// and its offset here is ahead of the source's.
     pub is_late: bool,
 }
 
@@ -44,10 +44,10 @@ pub struct MovedOffset {
 pub struct LinkSettings {
     pub bootstrap_servers: String,
     pub properties: SourceProperties,
-    /// An empty pattern matches all names.
+    /// The pattern that selects the topics to copy. An empty pattern matches all names.
     pub topic_pattern: String,
     pub group_pattern: String,
-    /// An empty exclusion matches no name.
+    /// The pattern of the topics that are not copied. An empty pattern excludes nothing.
     pub excluded_topics: String,
     pub excluded_groups: String,
     pub skips_schemas: bool,
@@ -78,10 +78,10 @@ impl fmt::Debug for SourceProperties {
 pub struct Mirror {
     pub link: Arc<str>,
     pub link_id: Uuid,
-    /// Zero if the source has no topic IDs.
+    /// The topic's ID in the source cluster, or zero if that cluster has no topic IDs.
     pub source_topic_id: TopicId,
     pub state: LinkState,
-    /// Rises when the state changes or a user clears failures.
+    /// The mirror epoch. It increases when `state` changes or a user clears `failures`.
     pub epoch: i64,
     /// Why copying has stopped, by partition. A failure of the whole topic has the key [`Mirror::ALL_PARTITIONS`].
     pub failures: BTreeMap<i32, CopyFailure>,
@@ -89,13 +89,16 @@ pub struct Mirror {
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// Indexed by partition. Empty unless the copy has a start position or was rewound.
+    /// The start position and last rewind of each partition, by partition index. The list is empty unless the mirror
+    /// has a start position or was rewound.
     pub offsets: Vec<MirrorOffsets>,
-    /// Where copying ended in each partition. While adopting or rewinding, where each partition has to end.
+    /// The position at which copying ended in each partition. While the topic is being adopted or rewound, this is
+    /// instead the position at which each partition's log must end.
     pub ends: Vec<MirrorEnd>,
     /// Identifies the `promote` command that named the topic. See [`Link::promotion_of`].
     pub promotion: i64,
-    /// Whether the last failover was of the whole link, as in a drill, or of a copy that did not match its source.
+    /// Whether the topic may differ from its source. This is set if the last failover covered the whole link, as in a
+    /// failover drill, or if the mirror did not match its source at that time.
     pub may_have_diverged: bool,
 }
 
@@ -132,7 +135,7 @@ pub struct DeletedMirror {
     pub source_topic_id: TopicId,
     /// Where copying ended in each partition.
     pub ends: Vec<Offset>,
-    /// False if the topic was promoted.
+    /// True if the topic became writable through a failover, and false if it was promoted.
     pub is_failed_over: bool,
 }
 
@@ -170,7 +173,7 @@ impl Link {
 impl Mirror {
     pub const ALL_PARTITIONS: i32 = -1;
 
-    /// Whether the topic is writable, and has the source's records up to its `ends`.
+    /// Whether the topic has become writable and contains all of the source's records up to the offsets in `ends`.
     pub fn has_switched_cleanly(&self) -> bool {
         let has_aborted = self.ends.iter().any(|end| !end.aborted_producers.is_empty());
         match self.state {

@@ -33,11 +33,12 @@ pub type FeatureRange = (Arc<str>, i16, i16);
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataImage {
-    /// Rises by one with every applied entry. Epochs of brokers and controllers are such versions.
+    /// The metadata version, which increases by one with every applied entry. Broker epochs and controller epochs are
+    /// metadata versions.
     pub version: u64,
-    /// `None` until the cluster has been formed.
+    /// The cluster ID, or `None` until the cluster has been formed.
     pub cluster_id: Option<Arc<str>>,
-    /// `None` unless the cluster was taken over from Kafka.
+    /// The Kafka cluster whose data this cluster took over, if any.
     pub origin: Option<KafkaOrigin>,
     /// The active controller's `node.id` and the version at which it became active.
     pub controller: Option<(BrokerId, u64)>,
@@ -49,10 +50,11 @@ pub struct MetadataImage {
     pub controllers: OrdMap<BrokerId, Vec<FeatureRange>>,
     /// All registered brokers, including fenced ones.
     pub brokers: OrdMap<BrokerId, Arc<BrokerRegistration>>,
-    /// The generations that each broker's log directories are known to have reached.
+    /// The highest known generation of each broker's log directories, used to detect a directory that was restored from
+    /// an older copy.
     pub generations: OrdMap<BrokerId, Arc<Generations>>,
     pub demotions: OrdMap<BrokerId, Demotion>,
-    /// Ordered by id, so that decisions that iterate over topics are the same on every node.
+    /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
     /// The partitions that are being reassigned.

@@ -9,12 +9,13 @@ pub struct KafkaOrigin {
     pub kraft_version: i16,
     /// The last epoch of Kafka's metadata log.
     pub quorum_epoch: i32,
-    /// The version of the first image. It is above all broker epochs that Kafka has given.
+    /// The version of the first metadata image after the takeover. It is above every broker epoch that Kafka assigned.
     pub first_version: u64,
 }
 
 impl KafkaOrigin {
-    /// Whether this registration is Kafka's: the broker has not registered since the takeover.
+    /// Whether the broker's registration was imported from Kafka, meaning that the broker has not registered since the
+    /// takeover.
     pub fn is_source_of(&self, broker: &BrokerRegistration) -> bool {
         u64::try_from(broker.broker_epoch.0).is_ok_and(|epoch| epoch < self.first_version)
     }

@@ -14,7 +14,7 @@ pub enum RecoveryState {
 /// The replicas, the leader and the epochs of a partition.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PartitionImage {
-    /// The preferred leader comes first.
+    /// The assigned replicas, with the preferred leader first.
     pub replicas: Vec<BrokerId>,
     /// The directory of each replica, in the order of `replicas`. Zero means that it is not known
     /// yet.

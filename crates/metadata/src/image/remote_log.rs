@@ -18,7 +18,7 @@ pub enum RemoteLogUse {
 /// that lists its objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RemoteLog {
-    /// 1 at first, and one more after each [`RemoteLogChange::Replace`].
+    /// The version of this summary. It starts at 1 and increases with each [`RemoteLogChange::Replace`].
     pub version: u64,
     pub usage: RemoteLogUse,
     /// Records below this offset are deleted. `start` may be above `end`.
@@ -32,13 +32,13 @@ pub struct RemoteLog {
     /// An upper bound of the copied records' timestamps, or -1 if nothing is copied. For a piece
     /// without timestamps, the time of the copy is used.
     pub max_timestamp: i64,
-    /// `None` while nothing is copied.
+    /// The name of the manifest that lists the log's objects, or `None` if nothing has been copied.
     pub manifest: Option<Arc<str>>,
 }
 
 impl RemoteLog {
-    /// Whether the offsets are not negative and the manifest's name has a sensible length. The
-    /// controller stores no other remote log.
+    /// Whether the offsets are not negative and the manifest's name has a sensible length. The controller only stores
+    /// remote logs that pass this check.
     pub fn is_valid(&self) -> bool {
         self.start >= 0 && self.end >= 0 && self.manifest.as_ref().is_none_or(|name| (1..=255).contains(&name.len()))
     }
@@ -61,14 +61,14 @@ pub struct RemoteLogRequest {
 pub enum RemoteLogChange {
     /// Sets or removes the remote log, if its version is still `based_on` (0 if there is none).
     Replace { based_on: u64, log: Option<RemoteLog> },
-    /// Raises the start of a tiered log. The version stays, so a `Replace` that is under way still
-    /// applies.
+    /// Advances the start offset of a tiered log. The remote log's version does not change, so an in-flight `Replace`
+    /// still applies.
     AdvanceStart(Offset),
 }
 
 impl RemoteLogChange {
-    /// The remote log after this change, or `None` if the change does not apply to `current`. The
-    /// start of a log that stays tiered never falls.
+    /// Returns the remote log that results from this change, or `None` if the change does not apply to `current`. The
+    /// start offset never decreases while a log stays tiered.
     pub fn applied_to(&self, current: Option<&RemoteLog>) -> Option<Option<RemoteLog>> {
         let tiered = current.filter(|current| current.usage == RemoteLogUse::Tiered);
         match self {

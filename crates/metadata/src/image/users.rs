@@ -22,7 +22,7 @@ pub struct DelegationToken {
     pub renewers: Vec<Arc<str>>,
     pub issued: WallTime,
     pub expires: WallTime,
-    /// No renewal moves `expires` past this.
+    /// The end of the token's maximum lifetime. A renewal cannot extend `expires` beyond this time.
     pub max_expires: WallTime,
 }
 

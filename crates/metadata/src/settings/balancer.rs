@@ -5,8 +5,7 @@ use raftsman_types::TopicPartition;
 
 use crate::MetadataImage;
 
-/// How the active controller balances the cluster. All nodes take it from the cluster's dynamic
-/// settings.
+/// The balancer's settings. Every node reads them from the cluster-wide dynamic settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BalancerSettings {
     pub is_enabled: bool,
@@ -15,7 +14,7 @@ pub struct BalancerSettings {
 }
 
 impl BalancerSettings {
-    /// The maximum disk usage in percent: the cluster's value `set`, or else the default.
+    /// Returns the maximum disk usage in percent. `set` is the configured value; the default applies if it is `None`.
     pub fn max_disk_usage(set: Option<i32>) -> u64 {
         let percent = set.or_else(|| node::BALANCER_MAX_DISK_USAGE_PERCENT.default_value());
         percent.and_then(|percent| u64::try_from(percent).ok()).unwrap_or(100)

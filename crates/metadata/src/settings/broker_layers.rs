@@ -5,8 +5,8 @@ use super::layers::{ConfigSource, ResolvedConfig, StaticSettings};
 use crate::{ConfigResource, MetadataImage};
 
 impl MetadataImage {
-    /// The values of a broker's setting from all layers that set it. The first is in force; the
-    /// last is the default, if there is one.
+    /// Returns a broker setting's value from every configuration layer that sets it, in order of precedence. The first
+    /// value is in effect, and the last is the default, if there is one.
     pub fn broker_setting_layers(&self, name: &str, broker: BrokerId, file: &StaticSettings) -> Vec<ResolvedConfig> {
         let names = with_fallbacks(name);
         let mut layers = Vec::new();

@@ -5,14 +5,16 @@ use super::StaticSettings;
 use crate::{BrokerRegistration, MetadataImage};
 
 impl MetadataImage {
-    /// The cordoned log directories of a broker that was started with these settings.
+    /// Returns a broker's cordoned log directories. The dynamic setting takes precedence over `file`, the broker's
+    /// static settings.
     pub fn cordoned_log_dirs(&self, broker: BrokerId, file: &StaticSettings) -> CordonedLogDirs {
         let altered = self.broker_setting(broker, node::CORDONED_LOG_DIRS);
         altered.or_else(|| node::CORDONED_LOG_DIRS.set_in(file)).unwrap_or(CordonedLogDirs::Listed(Vec::new()))
     }
 
-    /// Whether all log directories of a broker are cordoned, so that it gets no new replicas. Only the broker knows the
-    /// paths of its directories. The broker has validated the paths in the setting, so comparing the counts is enough.
+    /// Whether all log directories of a broker are cordoned, so that it gets no new replicas. The metadata does not
+    /// contain the directories' paths, so this compares the number of cordoned paths with the number of directories.
+    /// That is enough, because the broker has validated the paths.
     pub fn is_cordoned(&self, broker: &BrokerRegistration) -> bool {
         match self.broker_setting(broker.id, node::CORDONED_LOG_DIRS) {
             Some(CordonedLogDirs::All) => true,

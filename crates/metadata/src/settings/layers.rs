@@ -45,16 +45,16 @@ pub struct ResolvedConfig {
     /// The name of the setting in this layer: that of the topic setting, or of a broker setting
     /// that it falls back to.
     pub name: Arc<str>,
-    /// In the unit of the setting `name`, and in the form in which Kafka returns it.
+    /// The value, in the unit of the setting `name` and formatted as Kafka returns it.
     pub value: Arc<str>,
     pub source: ConfigSource,
-    /// The broker setting `name`, if this layer is inherited from one.
+    /// The broker setting from which this value is inherited, if any.
     pub(super) synonym: Option<Synonym>,
 }
 
 impl ResolvedConfig {
-    /// The value in the unit of the topic setting. A default retention of 0, which earlier releases
-    /// accepted, is unlimited.
+    /// Returns the value converted to the unit of the topic setting. A default retention of 0, which earlier releases
+    /// accepted, is treated as unlimited.
     pub fn topic_value(&self) -> Arc<str> {
         if retention::check_default(&self.name, &self.value).is_err() {
             return retention::UNLIMITED.into();
@@ -99,7 +99,7 @@ impl MetadataImage {
             .collect()
     }
 
-    /// The values of a setting of a subscription to clients' metrics.
+    /// Returns a client metrics subscription's values for a setting, in order of precedence.
     pub fn client_metrics_setting_layers(&self, name: &str, key: &ConfigKey) -> Vec<ResolvedConfig> {
         let resource = ConfigResource { resource_type: ConfigResourceType::ClientMetrics, name: name.into() };
         let own = self.own_layer(&resource, ConfigSource::ClientMetricsConfig, key);
@@ -121,7 +121,7 @@ impl MetadataImage {
         own.into_iter()
     }
 
-    /// The conflict between the units of the default retention time on a broker, if there is one.
+    /// Returns the conflict, if any, between a broker's values of `log.retention.ms`, `.minutes` and `.hours`.
     pub fn retention_conflict(&self, broker: Option<BrokerId>, file: &StaticSettings) -> Option<RetentionConflict> {
         RetentionConflict::among(&self.default_layers(topic::RETENTION_MS.key(), broker, file))
     }
@@ -142,7 +142,7 @@ impl MetadataImage {
         layers
     }
 
-    /// The broker settings that are defaults of a setting, the most specific first.
+    /// Returns the values of the broker settings that provide the default for `key`, the most specific first.
     fn default_layers(&self, key: &ConfigKey, broker: Option<BrokerId>, file: &StaticSettings) -> Vec<ResolvedConfig> {
         let mut layers = Vec::new();
         let mut push = |synonym: &Synonym, value: &str, source| {
@@ -225,9 +225,9 @@ impl MetadataImage {
         Ok(())
     }
 
-    /// Like [`MetadataImage::topic_config`], for a replica, which has to work with any stored
-    /// value. While a setting is invalid, the result deletes and compacts nothing, and the valid
-    /// settings stay in force. Also returns what the operator has to correct.
+    /// Like [`MetadataImage::topic_config`], but never fails, because a replica has to keep working with any stored
+    /// value. If a setting is invalid, the returned config disables deletion and compaction and keeps the valid
+    /// settings. The second value is the error that the operator has to correct.
     pub fn topic_config_or_keep(
         &self,
         topic: &str,
@@ -278,7 +278,7 @@ impl MetadataImage {
     }
 }
 
-/// The default, with the name of the setting that it belongs to.
+/// Returns the built-in default of `key` as a layer, named after the setting that defines the default.
 fn default_layer(key: &ConfigKey) -> ResolvedConfig {
     let synonym = key.synonyms.last().copied();
     let (name, factor) = synonym.map_or((key.name, 1), |synonym| (synonym.name, synonym.factor));

@@ -1,8 +1,9 @@
-//! The precedence of `log.retention.ms`, `.minutes` and `.hours` across layers.
+//! The precedence of `log.retention.ms`, `.minutes` and `.hours` across configuration layers.
 //!
-//! In Kafka the finest unit applies, wherever it is set. The controller rejects a dynamic value that
-//! would override a finer one, but it does not know the files of other nodes. Release 0.2.0 applied
-//! such a value, so the finer one takes precedence only if that does not shorten the retention.
+//! In Kafka, the setting with the finest unit applies, in whichever layer it is set. The controller rejects a dynamic
+//! value that would override a value with a finer unit, but it cannot see the server.properties of other nodes, so
+//! conflicts can still occur. Release 0.2.0 applied the dynamic value in that case. The finer unit therefore takes
+//! precedence only if that does not shorten the retention.
 
 use std::fmt;
 
@@ -10,7 +11,8 @@ use raftsman_settings::topic;
 
 use super::layers::{ConfigSource, ResolvedConfig};
 
-/// A dynamic retention time in hours or minutes, and one with a finer unit in a less specific layer.
+/// A conflict between a dynamic retention time in hours or minutes and a retention time with a finer unit in a less
+/// specific configuration layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RetentionConflict {
     pub coarser: ResolvedConfig,

@@ -20,12 +20,12 @@ impl MetadataImage {
         setting.set_in(self.configs.get(&ConfigResource::group(group))?)
     }
 
-    /// The value for all brokers.
+    /// Returns the cluster-wide dynamic value of a broker setting.
     pub fn cluster_setting<T: Value>(&self, setting: Setting<T>) -> Option<T> {
         setting.set_in(self.configs.get(&ConfigResource::cluster())?)
     }
 
-    /// The broker's own value, else the one for all brokers.
+    /// Returns the per-broker dynamic value of a setting, falling back to the cluster-wide dynamic value.
     pub fn broker_setting<T: Value>(&self, broker: BrokerId, setting: Setting<T>) -> Option<T> {
         let own = self.configs.get(&ConfigResource::broker(broker)).and_then(|own| setting.set_in(own));
         own.or_else(|| self.cluster_setting(setting))

@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
-/// The bytes that requests being received and handled may use together, over all connections.
+/// Limits the total memory of the requests that are being received or handled on all connections.
 ///
 /// If the budget is used up, a connection stops reading until something is freed. One charge at a
 /// time may exceed the budget. Otherwise many connections with half a frame each could wait for
@@ -26,7 +26,7 @@ impl ByteBudget {
         })
     }
 
-    /// Whether the budget is exhausted, in which case only one charge may grow.
+    /// Whether the budget is exhausted. Only one [`Charge`] at a time may then grow.
     pub(crate) fn is_spent(&self) -> bool {
         self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit
     }
@@ -41,7 +41,7 @@ impl ByteBudget {
         Charge { budget: self.clone(), bytes: 0, overdraws: false }
     }
 
-    /// Notified whenever something is freed.
+    /// Returns the notifier that fires whenever memory is returned to the budget.
     pub(crate) fn freed(&self) -> &Arc<Notify> {
         &self.freed
     }
@@ -60,7 +60,6 @@ pub(crate) struct Charge {
 }
 
 impl Charge {
-    /// Bytes of this charge.
     #[cfg(test)]
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
@@ -95,8 +94,8 @@ impl Charge {
         self.bytes = bytes;
     }
 
-    /// Moves `bytes` of this charge into a new one. If this charge has fewer, the rest is charged
-    /// in addition.
+    /// Moves `bytes` of this charge into a new charge. If this charge is smaller than `bytes`, the difference is taken
+    /// from the budget.
     pub(crate) fn split(&mut self, bytes: usize) -> Charge {
         let moved = bytes.min(self.bytes);
         self.bytes -= moved;

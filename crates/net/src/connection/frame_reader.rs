@@ -11,7 +11,8 @@ use crate::stream::TLS_HANDSHAKE;
 const MIN_READ_BYTES: usize = 1 << 10;
 /// Buffer size of a busy connection until it knows the next frame's length.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
-/// The maximum allocation ahead of a frame's bytes, for a sender that has already sent frames half this large.
+/// The maximum buffer that is allocated before a frame's bytes arrive. Within this limit, a connection gets up to twice
+/// the size of the largest frame that it has recently sent.
 const MAX_TRUSTED_BYTES: usize = 1 << 20;
 /// Buffers up to this size are not charged to the budget.
 const FREE_BYTES: usize = MAX_FIRST_READ_BYTES;
@@ -24,7 +25,7 @@ const MIN_FIRST_REQUEST_BYTES_PER_SECOND: usize = 64 << 10;
 /// Length of HTTP/2's preface: `PRI * HTTP/2.0` and `SM`, each followed by an empty line.
 const HTTP2_PREFACE_BYTES: usize = 24;
 
-/// Why a connection's bytes are not frames.
+/// Why the received bytes cannot be parsed as a Kafka request frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The first bytes are HTTP/2's preface.
@@ -32,17 +33,17 @@ pub enum FrameError {
     Http2Preface,
     #[error("TLS on a port without TLS: the client's security.protocol does not match this listener's")]
     Tls,
-    /// Longer than `socket.request.max.bytes`.
+    /// The frame is longer than `socket.request.max.bytes`.
     #[error(
         "a request of {length} bytes is longer than socket.request.max.bytes ({limit}); \
          is this a client of Kafka's protocol, without TLS?"
     )]
     TooLong {
-        /// Length according to the frame.
+        /// The value of the frame's length prefix.
         length: i32,
         limit: usize,
     },
-    /// Too short for a request header.
+    /// The frame is too short to hold a request header.
     #[error("a request of {0} bytes is too short to be valid")]
     TooShort(i32),
 }
@@ -57,7 +58,7 @@ pub(crate) struct FrameReader {
     /// Approximate length of the longest recent frame. Twice as much memory may be allocated in advance.
     proven: usize,
     pace: Option<Pace>,
-    /// Whether no frame has been complete yet.
+    /// Whether the reader is still waiting for its first complete frame.
     first: bool,
     takes_http2: bool,
 }
@@ -72,8 +73,8 @@ struct Pace {
 }
 
 impl FrameReader {
-    /// With `takes_http2`, waits for the whole preface of HTTP/2. A client that stops in the middle
-    /// of it is treated like one that sends no first request.
+    /// Creates a reader. If `takes_http2` is set, the reader reports an HTTP/2 preface only once all of it has arrived.
+    /// A client that stops within the preface is treated like one that sends no first request.
     pub(crate) fn new(budget: &std::sync::Arc<ByteBudget>, max_frame: usize, takes_http2: bool) -> FrameReader {
         let charge = budget.charge();
         FrameReader {
@@ -94,20 +95,20 @@ impl FrameReader {
         self.max_frame = max_frame;
     }
 
-    /// Allows another protocol to begin, as on a new connection.
+    /// Treats the next bytes as the start of the connection, so that the client may switch to HTTP/2.
     pub(crate) fn begin_again(&mut self) {
         self.first = true;
     }
 
-    /// Returns the next complete frame without its length, and its charge. `None` means that more
-    /// bytes are needed.
+    /// Returns the next complete frame without its length prefix, together with the frame's charge against the memory
+    /// budget. Returns `None` if more bytes are needed.
     pub(crate) fn next_frame(&mut self) -> Result<Option<(Bytes, Charge)>, FrameError> {
         let Some(length) = self.announced()? else { return Ok(None) };
         if self.buffer.len() < length + 4 {
             return Ok(None);
         }
-        // If nothing follows the frame, it is the only owner of its memory, and the log can write
-        // offsets into it without a copy.
+        // If nothing follows the frame, take the whole buffer. The frame then owns its memory exclusively, so the log
+        // can write offsets into it without a copy.
         let frame = match self.buffer.len() == length + 4 {
             true => std::mem::take(&mut self.buffer),
             false => self.buffer.split_to(length + 4),
@@ -156,7 +157,8 @@ impl FrameReader {
                 return false;
             }
             if whole == Some(target) && received <= MAX_TRUSTED_BYTES {
-                // `reserve` may double the buffer, and the log copies a batch that wastes that much.
+                // Allocate the exact size. `BytesMut::reserve` may double the capacity, and the log would copy a batch
+                // whose buffer has that much unused space.
                 let mut exact = BytesMut::with_capacity(target);
                 exact.extend_from_slice(&self.buffer);
                 self.buffer = exact;
@@ -168,7 +170,7 @@ impl FrameReader {
         true
     }
 
-    /// The free part of the buffer and its size. Call [`FrameReader::reserve`] before.
+    /// Returns the buffer and its spare capacity. Call [`FrameReader::reserve`] first.
     pub(crate) fn spare(&mut self) -> (&mut BytesMut, usize) {
         let spare = self.buffer.capacity() - self.buffer.len();
         (&mut self.buffer, spare)
@@ -196,7 +198,7 @@ impl FrameReader {
         Some(pace.at + allowance)
     }
 
-    /// Additional time for a first request, according to the bytes received.
+    /// Returns how much the first request's timeout is extended, in proportion to the bytes received so far.
     pub(crate) fn first_request_extension(&self) -> Duration {
         self.time_for(MIN_FIRST_REQUEST_BYTES_PER_SECOND)
     }
@@ -205,7 +207,7 @@ impl FrameReader {
         Duration::from_secs((self.buffer.len() / bytes_per_second) as u64)
     }
 
-    /// Whether no frame has been complete yet.
+    /// Whether the reader is still waiting for its first complete frame.
     pub(crate) fn is_first(&self) -> bool {
         self.first
     }

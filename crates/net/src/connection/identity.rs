@@ -24,11 +24,11 @@ pub(crate) struct Identity {
     peer: Arc<Peer>,
     metrics: Arc<ListenerMetrics>,
     auth: AuthState,
-    /// Held until the client has authenticated.
+    /// The connection's slot among the listener's unauthenticated connections, held until the client has authenticated.
     pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
     is_rejection_sent: bool,
-    /// Set if the client connected before the credentials and ACLs were current.
+    /// Set if the peer connected to a starting controller whose stored credentials might still have been stale.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
@@ -40,7 +40,7 @@ enum AuthState {
 }
 
 impl Identity {
-    /// The client is identified as `principal`, unless it later authenticates with SASL.
+    /// Creates the identity of a client that acts as `principal`, unless it later authenticates with SASL.
     pub(crate) fn new(peer: &Arc<Peer>, principal: Principal, metrics: Arc<ListenerMetrics>) -> Identity {
         let caller = peer.caller(principal);
         Identity {

@@ -35,8 +35,8 @@ use crate::sasl::Step;
 use crate::stream::Stream;
 use crate::{CloseReason, NetworkConfig, ResponseBudget};
 
-/// With this many unwritten bytes a connection starts no further request, so that a slow client
-/// only delays itself.
+/// A connection starts no further request while this many response bytes are unwritten, so that a slow client only
+/// delays itself.
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
 /// The time for a closing connection to complete earlier requests and write their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,7 +44,7 @@ const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
 /// How often a connection that holds budget checks whether the budget is used up.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
-/// The time for a connection in a slot reserved for brokers to begin HTTP/2 or send its first request.
+/// The timeout for starting HTTP/2 or sending the first request, if the connection uses a slot reserved for brokers.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// The maximum size of the first Kafka request in a slot reserved for brokers.
 const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
@@ -134,7 +134,7 @@ pub(crate) struct Connection {
     /// Whether a broker's request has arrived.
     is_from_broker: bool,
     timer: Pin<Box<Sleep>>,
-    /// Set while the budget is used up. Notified when a part is freed.
+    /// Wakes the connection when request memory is freed. Set only while the memory budget is exhausted.
     freed: Option<Pin<Box<OwnedNotified>>>,
     admission: Admission,
     opened: Instant,
@@ -216,7 +216,7 @@ impl Connection {
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
-        // Dispatch all buffered frames before reading, because no frame is dispatched after EOF.
+        // Read more only once all buffered frames are dispatched. A read may hit EOF, after which none would be.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(reply) = self.pipeline.pop_complete() {
@@ -400,8 +400,8 @@ impl Connection {
             }
             let budget = &self.shared.budget;
             let freed = self.freed.get_or_insert_with(|| Box::pin(budget.freed().clone().notified_owned()));
-            // The first poll registers for notifications. The second attempt notices what was freed
-            // between the first one and the registration.
+            // Polling registers for notifications. Then try to reserve again, because memory may have been freed
+            // between the failed attempt above and the registration.
             if freed.as_mut().poll(cx).is_ready() {
                 self.freed = None;
                 continue;

@@ -22,7 +22,7 @@ pub(crate) struct Output {
     /// The written bytes of the first chunk, which stay in memory until the whole chunk is written.
     written_of_first: usize,
     memory: Reservation,
-    /// The bytes in the socket's send buffer at the last check since a write.
+    /// The unacknowledged bytes in the socket's send buffer at the last check. Each write resets this field.
     unacknowledged: Option<i32>,
 }
 
@@ -70,7 +70,7 @@ impl Output {
         self.memory.resize(0);
     }
 
-    /// Writes as much as the socket accepts, and flushes after the last byte. Returns `Pending` without progress.
+    /// Writes as much as the socket accepts, and flushes after the last byte. Returns `Pending` if nothing progressed.
     pub(crate) fn poll_write<S: AsyncWrite + Unpin>(
         &mut self,
         socket: &mut S,

@@ -61,9 +61,8 @@ impl Pipeline {
         self.slots.clear();
     }
 
-    /// Starts and polls the requests that may run. Returns whether any has completed. No request
-    /// begins after responses of `space` bytes, so that a client cannot multiply its unread
-    /// responses by sending requests ahead.
+    /// Starts and polls the requests that may run, and returns whether any has completed. No request starts once the
+    /// completed responses add up to `space` bytes, so that a client cannot pile up unread responses by pipelining.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>, mut space: usize) -> bool {
         let mut completed = false;
         // Whether all earlier requests are complete, and whether all incomplete ones allow overlapping.

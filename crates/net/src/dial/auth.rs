@@ -17,7 +17,7 @@ use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
 use crate::stream::Stream;
 
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
-/// The part of a session's lifetime after which it is renewed, as in Kafka's clients.
+/// The fraction of a session's lifetime after which it is renewed, as in Kafka's clients.
 const RENEWED_AFTER: f64 = 0.85;
 
 /// A client's credentials for one mechanism. Clones share salted passwords and tokens.
@@ -41,7 +41,7 @@ impl SaslCredentials {
         SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, name, password, false))))
     }
 
-    /// `hmac` is in base64.
+    /// Creates SCRAM credentials for a delegation token. `hmac` is the token's HMAC in base64.
     pub fn delegation_token(mechanism: ScramMechanism, token_id: &str, hmac: &str) -> SaslCredentials {
         SaslCredentials(Secret::Scram(Arc::new(ScramAccount::new(mechanism, token_id, hmac, true))))
     }
@@ -82,7 +82,7 @@ impl SaslCredentials {
         }
     }
 
-    /// Name and password of a user of SCRAM.
+    /// Returns the user name and password if these are a SCRAM user's credentials, and `None` otherwise.
     pub fn scram_password(&self) -> Option<(&str, &str)> {
         let Secret::Scram(account) = &self.0 else { return None };
         (!account.is_token).then_some((&account.name, &account.password))

@@ -33,9 +33,9 @@ pub struct HttpClient {
 
 #[derive(Debug, Clone, Copy)]
 pub struct HttpLimits {
-    /// Includes the TLS handshake.
+    /// The timeout for connecting, including the TLS handshake.
     pub connect_timeout: Duration,
-    /// For the request and the complete response together.
+    /// The total timeout for sending the request and receiving the complete response.
     pub read_timeout: Duration,
     pub response_bytes: usize,
 }
@@ -50,8 +50,8 @@ pub struct HttpError {
 }
 
 impl HttpClient {
-    /// `ssl` gives the values of `ssl.*` for https. Without a truststore, the system's is used.
-    /// `label` names the server in the log.
+    /// Creates a client for `url`. For https, `ssl` looks up the `ssl.*` settings, and the system's truststore is the
+    /// default. `label` names the server in the log.
     ///
     /// # Errors
     /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.
@@ -89,7 +89,7 @@ impl HttpClient {
         body: Option<Bytes>,
     ) -> BoxFuture<'a, Result<(StatusCode, Bytes), HttpError>> {
         Box::pin(async move {
-            // URL normalization would send the request to another resource.
+            // Reject `.` and `..` segments, because URL normalization would send the request to another resource.
             if below.split(['/', '?']).any(|segment| matches!(segment, "." | "..")) {
                 return Err(HttpError { text: "a name in a URL cannot be . or ..".to_owned(), is_final: true });
             }
@@ -101,7 +101,7 @@ impl HttpClient {
             let method = if body.is_some() { Method::POST } else { Method::GET };
             let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
             let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-            // reqwest's own timeouts cannot start when the connection is established.
+            // Implement the timeouts here, because reqwest cannot start a timeout when the connection is established.
             let HttpLimits { connect_timeout, read_timeout, response_bytes } = self.limits;
             let timed_out = async {
                 if timeout(connect_timeout, connected.notified()).await.is_err() {
@@ -117,7 +117,7 @@ impl HttpClient {
         })
     }
 
-    /// A client for one request, because callers use different runtimes.
+    /// Builds a reqwest client for a single request. Clients are not reused, because callers use different runtimes.
     fn client(&self, connected: Arc<Notify>) -> Result<Client, HttpError> {
         let tls = match &self.tls {
             Some(tls) => ClientConfig::clone(&tls.config()),
@@ -156,7 +156,7 @@ async fn exchange(request: RequestBuilder, max_bytes: usize) -> Result<(StatusCo
     Ok((response.status(), body.into()))
 }
 
-/// Keeps slow DNS lookups off the runtime's blocking threads.
+/// A DNS resolver for reqwest that keeps slow lookups off the runtime's blocking threads.
 struct Resolver;
 
 impl Resolve for Resolver {
@@ -179,7 +179,7 @@ impl From<reqwest::Error> for HttpError {
 
 fn explain_tls(error: &(dyn Error + 'static)) -> Option<String> {
     match error.downcast_ref::<io::Error>() {
-        // `source` would skip the error that an `io::Error` wraps.
+        // Use `get_ref`, because `source` would skip the error that an `io::Error` wraps.
         Some(error) => explain_io(error, Side::Client).or_else(|| explain_tls(error.get_ref()?)),
         None => explain_tls(error.source()?),
     }

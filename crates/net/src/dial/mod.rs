@@ -102,8 +102,8 @@ pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
 type Socket = TokioIo<Liveness<Stream>>;
 type Connecting = Pin<Box<dyn Future<Output = io::Result<Socket>> + Send>>;
 
-/// Like [`connect`], for an [`endpoint`] and with built-in timeouts. A connection fails when nothing has arrived on it
-/// for `silence_limit`.
+/// Returns a connector for a gRPC [`endpoint`]. It works like [`connect`], but has built-in timeouts. A connection
+/// fails when nothing has arrived on it for `silence_limit`.
 pub fn connector(
     silence_limit: Duration,
     security: Security,
@@ -127,7 +127,7 @@ pub fn connector(
     })
 }
 
-/// The gRPC services at `host:port`. Connect with a [`connector`].
+/// Returns the gRPC endpoint for a `host:port` address. Connect to it with a [`connector`].
 ///
 /// # Errors
 /// `address` is invalid.

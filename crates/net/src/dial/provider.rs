@@ -54,7 +54,8 @@ impl From<ProviderError> for io::Error {
 }
 
 impl Provider {
-    /// `ssl` gives the values of `ssl.*` for https. Without a truststore, the system's is used.
+    /// Creates a provider for `url`. For https, `ssl` looks up the `ssl.*` settings, and the system's truststore is the
+    /// default.
     ///
     /// # Errors
     /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.

@@ -1,5 +1,5 @@
-//! A client's OAuth token, shared by all its connections. It is refreshed when a connection
-//! authenticates close to its expiry.
+//! A client's OAuth token, shared by all its connections. The token is refreshed when a connection needs it and it is
+//! about to expire.
 
 use std::io;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use raftsman_sasl::{AccessToken, TokenRequest};
 use super::provider::{Provider, ProviderError};
 use crate::clock::{time_until, wall_time};
 
-/// The part of a token's life after which it is replaced.
+/// The fraction of a token's lifetime after which the token is refreshed.
 const REPLACED_AFTER: f64 = 0.8;
 /// How long authentication waits for a new token while the old token is still valid.
 const WAIT_IF_VALID: Duration = Duration::from_secs(1);
@@ -23,7 +23,7 @@ const KEPT_IF_REJECTED: Duration = Duration::from_secs(10);
 /// Where a client's tokens come from.
 pub struct TokenSource {
     pub provider: Provider,
-    /// `None` if the provider is a file that holds the token.
+    /// The request that fetches a token, or `None` if the token is read from a file.
     pub request: Option<TokenRequest>,
     /// The claim that holds the user's name.
     pub subject_claim: String,
@@ -70,7 +70,7 @@ impl Tokens {
             Some(held) if held.since.elapsed() < held.kept_for => return Ok(held.token),
             held => held.map(|held| held.token),
         };
-        // Spawn a task, so that a slow provider's response serves the next authentication if this one times out.
+        // Fetch in a separate task, so that if this authentication times out, the next one can still use the token.
         let tokens = self.clone();
         let requested = tokio::spawn(async move { tokens.request_unless_recent().await });
         let Some(valid) = valid else { return Ok(requested.await??) };

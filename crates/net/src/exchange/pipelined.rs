@@ -25,7 +25,7 @@ pub struct PipelinedExchange {
     encoder: Encoder,
     outgoing: mpsc::Sender<Outgoing>,
     tasks: [JoinHandle<()>; 2],
-    /// Why reading has failed, unless the other end has only closed the connection.
+    /// The error that stopped the reading task. Not set if the peer simply closed the connection.
     failure: Arc<OnceLock<io::Error>>,
 }
 
@@ -36,7 +36,7 @@ struct Outgoing {
 }
 
 impl PipelinedExchange {
-    /// Starts the tasks on the caller's runtime.
+    /// Creates an exchange, and spawns its reading and writing tasks on the caller's runtime.
     pub fn start(stream: Stream, client_id: Option<Str>, max_response_bytes: usize) -> PipelinedExchange {
         PipelinedExchange::start_renewing(stream, client_id, max_response_bytes, NoSession)
     }
@@ -103,7 +103,7 @@ impl PipelinedExchange {
         self.send(R::KEY, request, version, None).await.map(|_| ())
     }
 
-    /// Returns the request's correlation id.
+    /// Queues a request for sending, and returns its correlation ID.
     async fn send(
         &self,
         key: ApiKey,
@@ -144,7 +144,7 @@ impl<W: AsyncWrite + Unpin + Send> Sender<W> {
     async fn write_all(mut self, mut frames: mpsc::Receiver<Outgoing>, mut renewal: impl Renewal) {
         while let Some(outgoing) = frames.recv().await {
             if let Err(error) = renewal.renew_if_due(&mut self).await {
-                // The caller reconnects, and gets the error from the new connection's authentication.
+                // Debug level is enough: the caller reconnects, and the new authentication reports the error.
                 tracing::debug!("a session was not renewed: {error}");
                 return;
             }

@@ -17,7 +17,7 @@ pub(crate) trait Ask: Send {
 
 /// Keeps a connection's session alive.
 pub(crate) trait Renewal: Send + 'static {
-    /// Called before each request. After an error the connection is closed.
+    /// Re-authenticates if the session is about to expire. Called before each request. An error closes the connection.
     fn renew_if_due(&mut self, connection: &mut impl Ask) -> impl Future<Output = io::Result<()>> + Send;
 }
 

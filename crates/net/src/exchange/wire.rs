@@ -21,7 +21,7 @@ pub enum ExchangeError {
     /// The connection is broken. It is unknown whether the server has carried out the request.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// Nothing was sent.
+    /// The request could not be encoded, so nothing was sent.
     #[error(transparent)]
     Encode(#[from] EncodeError),
     #[error(transparent)]
@@ -91,7 +91,7 @@ pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: F
     socket.flush().await
 }
 
-/// Returns the next frame without its length. Bytes that follow it stay in `buffer`.
+/// Returns the next frame without its length prefix. Bytes that follow it stay in `buffer`.
 pub(super) async fn read_frame(
     socket: &mut (impl AsyncRead + Unpin),
     buffer: &mut BytesMut,
@@ -111,7 +111,8 @@ pub(super) async fn read_frame(
     Ok(buffer.split_to(length).freeze())
 }
 
-/// The buffer grows with the received bytes, never because of an announced length alone.
+/// Reads until `buffer` holds at least `length` bytes. The buffer grows only as bytes arrive, so that a large length
+/// prefix alone cannot cause a large allocation.
 async fn fill(socket: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut, length: usize) -> io::Result<()> {
     while buffer.len() < length {
         if buffer.capacity() < length.min(buffer.len() + READ_BYTES) {

@@ -52,7 +52,7 @@ pub(crate) struct ControllerPermit {
 }
 
 impl ControllerLimiter {
-    /// `handshake_timeout` is the time for a new connection to begin its protocol.
+    /// Creates a limiter. A new connection must start its protocol within `handshake_timeout`.
     pub fn new(max_connections: usize, handshake_timeout: Duration) -> ControllerLimiter {
         let limits = Limits::of(max_connections);
         ControllerLimiter {
@@ -69,7 +69,7 @@ impl ControllerLimiter {
         self.handshake_timeout
     }
 
-    /// Replaces the known addresses.
+    /// Sets the addresses of the cluster's controllers and brokers, which may use the reserved connections.
     pub fn know(&self, addresses: impl IntoIterator<Item = IpAddr>) {
         *self.known.write() = addresses.into_iter().map(|address| address.to_canonical()).collect();
     }
@@ -81,8 +81,8 @@ impl ControllerLimiter {
         let of_address = self.per_address.count(address, limit)?;
         let permit = match self.for_all.clone().try_acquire_owned() {
             Ok(permit) => permit,
-            // Known addresses use the reserved connections last, so that these are free when
-            // untrusted clients hold all others.
+            // Known addresses take a reserved slot only as a last resort, so that the reserve is still free when
+            // untrusted clients hold all other slots.
             Err(_) if is_known => self.for_known.clone().try_acquire_owned().ok()?,
             Err(_) => return None,
         };

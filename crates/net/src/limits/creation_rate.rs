@@ -36,7 +36,7 @@ impl CreationRate {
     fn book(&self, now: Instant) -> Instant {
         let apart = Duration::from_secs(1) / (*self.per_second.borrow()).max(1);
         let mut next = self.next.lock();
-        // An unused allowance of the last second can be used now.
+        // Allow a burst: the rate that was not used during the last second can be used now.
         let earliest = now.checked_sub(Duration::from_secs(1)).unwrap_or(now);
         let due = (*next).max(earliest);
         *next = due + apart;

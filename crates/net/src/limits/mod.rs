@@ -1,4 +1,4 @@
-//! Limits on the number, rate and source addresses of connections. This file has those of brokers.
+//! Limits on the number, rate and source addresses of connections. This file has the limits for broker listeners.
 
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
@@ -19,10 +19,11 @@ use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
 
-/// The reserved broker slots that one address may use, capped at half of the reserve. Any client can hold such a slot
-/// until its first bytes show that it is not a broker.
+/// How many of the connection slots reserved for brokers one address may use, capped at half of the reserve. The limit
+/// is needed because any client can hold such a slot until its first bytes show that it is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
-/// The concurrent authentications that even a full listener allows, so that a few slow clients do not delay brokers.
+/// The number of concurrent authentications that a listener allows even when it is full, so that a few slow clients do
+/// not delay brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits the number of connections: in total (`max.connections`), per listener, and per address
@@ -147,7 +148,7 @@ impl ConnectionLimits {
         };
         tokio::select! {
             biased;
-            // Tokio's cooperative scheduling budget must not make a free permit look taken.
+            // Without `unconstrained`, tokio's cooperative scheduling could make a free permit look taken.
             permit = tokio::task::unconstrained(for_clients) => permit,
             permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
         }

@@ -13,15 +13,16 @@ const MIN_STAY: Duration = Duration::from_secs(2);
 /// How often a full listener checks for a free slot.
 const RETRY: Duration = Duration::from_millis(5);
 
-/// How long a silent connection is safe from eviction. A JVM that has just started needs about 200 ms to send its first
-/// bytes. With few slots the time is shorter, so that a full accept queue still drains in about a second.
+/// Returns how long a connection that has sent nothing is safe from eviction. A JVM that has just started needs about
+/// 200 ms to send its first bytes. A small `limit` shortens the time, so that a full accept queue still drains in about
+/// a second.
 fn shortest_silent_stay(limit: usize) -> Duration {
     Duration::from_millis(limit.clamp(100, 500) as u64)
 }
 
 /// The connections of a listener that have not completed TLS and authentication. At the limit the oldest is evicted, so
-/// that they cannot lock others out. Silent connections are evicted first and sooner, because new clients wait in the
-/// accept queue meanwhile.
+/// that unauthenticated clients cannot lock others out. Silent connections, which have sent nothing, are evicted first
+/// and after a shorter time, because new clients wait in the accept queue meanwhile.
 #[derive(Clone, Default)]
 pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 
@@ -96,9 +97,9 @@ impl PendingAuthentications {
         }
     }
 
-    /// Closes the same connections as [`make_space`](PendingAuthentications::make_space), but waits only for
-    /// silent ones. Waiting for the others would keep a broker in the socket's queue for longer than
-    /// it tries to connect.
+    /// Like [`make_space`](PendingAuthentications::make_space), but waits only for silent connections to become
+    /// evictable, and so may return without a free slot. Waiting for authenticating connections too would keep a broker
+    /// in the accept queue for longer than its connect timeout.
     pub(crate) async fn make_space_soon(&self, limit: usize, handshakes: &HandshakeThreads) {
         while !self.displace_silent(limit, Instant::now()) {
             let silent = self.0.lock().silent.len();
@@ -163,7 +164,8 @@ impl Drop for PendingAuthentication {
 }
 
 impl AuthenticationDeadline {
-    /// Never returns once the [`PendingAuthentication`] is dropped.
+    /// Waits until the connection is evicted or exceeds the `allowed` time for authentication. Never completes once the
+    /// [`PendingAuthentication`] is dropped.
     pub(crate) async fn passed(self, allowed: Duration) -> Overdue {
         match timeout_at(self.began + allowed, self.displaced).await {
             Ok(Ok(())) => Overdue::Displaced,

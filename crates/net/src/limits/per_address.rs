@@ -18,11 +18,11 @@ pub(crate) struct Counted {
 }
 
 impl PerAddress {
-    /// Counts one more connection of an address; `None` if it has `limit` already.
+    /// Counts one more connection from an address. Returns `None` if the address already has `limit` connections.
     pub(crate) fn count(&self, address: IpAddr, limit: usize) -> Option<Counted> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
-        // An address without a connection keeps no entry, or the map would grow without limit.
+        // Check before inserting, because entries for addresses without connections would grow the map without limit.
         if open.get(&address).copied().unwrap_or(0) >= limit {
             return None;
         }

@@ -15,7 +15,7 @@ use crate::dispatcher::Peer;
 use crate::stream::Stream;
 
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(10), max: Duration::from_secs(1) };
-/// Least time between two log lines of an acceptor.
+/// The minimum time between two log lines of an acceptor.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// EMFILE and ENFILE: the process or the whole system can open no more files.
 const NO_MORE_FILES: [i32; 2] = [24, 23];
@@ -28,7 +28,8 @@ pub(super) trait Protocol: Send {
     const RETRY: Retry;
     const KEEP_ALIVE: Option<TcpKeepalive>;
 
-    /// Applies the limits. Further clients wait in the socket's queue while this waits.
+    /// Admits or rejects a new connection according to the limits. While this call waits, further clients stay in the
+    /// accept queue.
     fn admit(&mut self, address: IpAddr) -> impl Future<Output = Result<Self::Permit, Rejection>> + Send;
 
     /// Passes a connection to the task or thread that serves it. `Break` ends the listener.
@@ -42,14 +43,14 @@ pub(super) trait Protocol: Send {
 #[derive(PartialEq, Eq)]
 pub(super) enum Retry {
     After(Duration),
-    /// The pauses grow to a second. From then on, waiting clients are disconnected, so that they
+    /// Retries with a backoff that grows to one second. From then on, waiting clients are disconnected, so that they
     /// try another node instead of waiting for their own timeouts.
     BackOffAndDisconnect,
 }
 
 /// How a connection beyond the limits is closed.
 pub(super) struct Rejection {
-    /// Sent before the connection is closed.
+    /// The bytes to send before the connection is closed.
     pub response: &'static [u8],
     /// Logs the rejection, given the listener's name and the peer's address.
     pub log: fn(&str, SocketAddr),
@@ -142,7 +143,8 @@ fn open<P: Protocol>(socket: TcpStream) -> io::Result<Stream> {
     Stream::new(socket)
 }
 
-/// A spare file descriptor. When none is left, closing the spare allows accepting a client to disconnect it.
+/// A spare file descriptor. When the process runs out of descriptors, it closes the spare so that it can accept and
+/// disconnect a waiting client.
 struct SpareFile(Option<std::fs::File>);
 
 impl SpareFile {

@@ -23,8 +23,8 @@ const TOO_MANY: Rejection = Rejection {
     log: |listener, address| tracing::info!(%address, %listener, "rejected: max.connections.per.ip is reached"),
 };
 
-/// Serves a listener until the threads are stopped. All listeners of a broker share the threads,
-/// and with them the limits. Only the inter-broker listener has `grpc`.
+/// Serves a broker listener until the network threads are stopped. All listeners of a broker share these threads and
+/// their connection limits. `grpc` is given only for the inter-broker listener.
 pub async fn serve_broker(
     acceptor: Acceptor,
     threads: Arc<NetworkThreads>,

@@ -37,7 +37,8 @@ const GO_AWAY: &[u8; 26] =
 /// The polling interval while a connection's first four bytes are incomplete.
 const REST_OF_FIRST_BYTES: Duration = Duration::from_millis(5);
 
-/// Rejects with GOAWAY, because a node that probes this controller would consider it dead without a response.
+/// The rejection for connections over the limit. It sends GOAWAY, because a node that probes this controller would
+/// consider the controller dead if it got no response.
 const TOO_MANY: Rejection = Rejection {
     response: GO_AWAY,
     log: |_, address| {
@@ -60,7 +61,7 @@ pub async fn serve_controller(
     routes: tonic::service::Routes,
     kafka: Option<(Arc<NetworkThreads>, ListenerSecurity)>,
 ) -> Result<(), tonic::transport::Error> {
-    // The limiter bounds the number of connections that wait here.
+    // The channel can be unbounded, because the limiter bounds the number of connections.
     let (grpc, connections) = mpsc::unbounded_channel();
     let kafka = kafka.map(|(threads, security)| {
         let http2 = Http2::Elsewhere(hand_back(grpc.clone(), limiter.handshake_timeout()));
@@ -109,7 +110,8 @@ impl Protocol for ControllerProtocol {
     const RETRY: Retry = Retry::After(Duration::from_millis(50));
     const KEEP_ALIVE: Option<TcpKeepalive> = Some(TcpKeepalive::new());
 
-    /// Never waits, because connections of known nodes would wait behind the others.
+    /// Admits or rejects a connection immediately. Waiting for a slot would make the cluster's own nodes queue behind
+    /// other clients.
     async fn admit(&mut self, address: IpAddr) -> Result<ControllerPermit, Rejection> {
         self.limiter.admit(address).ok_or(TOO_MANY)
     }
@@ -157,7 +159,7 @@ async fn first_bytes(stream: &mut Stream) -> io::Result<Option<[u8; 4]>> {
         match stream.peek(&mut bytes).await? {
             0 => return Ok(None),
             4.. => return Ok(Some(bytes)),
-            // Poll, because the socket is already readable and waiting for readiness would spin.
+            // Sleep and retry, because the socket is already readable and waiting for readiness would spin.
             _ => tokio::time::sleep(REST_OF_FIRST_BYTES).await,
         }
     }

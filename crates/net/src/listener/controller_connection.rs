@@ -21,7 +21,7 @@ pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 pub(super) struct GrpcConnection {
     stream: Liveness<Stream>,
     caller: Caller,
-    /// `None` once HTTP/2 has begun.
+    /// The progress and deadline of the HTTP/2 handshake, or `None` once the peer has started HTTP/2.
     beginning: Option<Beginning>,
     _counted: Box<dyn Send>,
 }
@@ -33,7 +33,7 @@ struct Beginning {
 }
 
 impl GrpcConnection {
-    /// The connection fails if the peer has not started HTTP/2 by `until`.
+    /// Wraps a stream in a connection that fails if the peer has not started HTTP/2 by `until`.
     pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
         let until = Box::pin(tokio::time::sleep_until(until));
         let stream = Liveness::new(stream, SILENCE_LIMIT);
@@ -60,7 +60,7 @@ impl AsyncRead for GrpcConnection {
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
         let Some(beginning) = &mut self.beginning else { return read };
         if read.is_pending() {
-            // The timer also wakes a task that waits for bytes.
+            // Poll the timer, so that the task wakes at the deadline even if no bytes arrive.
             ready!(beginning.until.as_mut().poll(cx));
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the HTTP/2 handshake timed out")));
         }

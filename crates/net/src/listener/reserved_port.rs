@@ -32,9 +32,9 @@ impl ReservedPort {
         let address = listener.local_addr()?;
         let peer = TcpStream::connect(address)?;
         loop {
-            // Clients of the port's previous owner may still be reconnecting.
+            // Accept until our own connection arrives, because clients of the port's previous owner may reconnect.
             let (accepted, from) = listener.accept()?;
-            // A connection in TIME_WAIT would block the port.
+            // Close with a reset, because a connection in TIME_WAIT would block the port.
             let has_no_linger = SockRef::from(&accepted).set_linger(Some(Duration::ZERO));
             if from == peer.local_addr()? {
                 return has_no_linger.map(|()| ReservedPort { address, accepted, _peer: peer });
@@ -51,7 +51,7 @@ impl ReservedPort {
     /// # Errors
     /// Another socket listens on the port.
     pub fn listen(&self) -> io::Result<ListeningSocket> {
-        // On Linux, a socket can bind the port only while this option is set.
+        // On Linux, the new socket can bind the port only while the reserving connection has SO_REUSEADDR set.
         SockRef::from(&self.accepted).set_reuse_address(true)?;
         let socket = ListeningSocket::bind_address(self.address);
         SockRef::from(&self.accepted).set_reuse_address(false)?;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use raftsman_tls::ServerTls;
 use socket2::{Domain, Protocol, Socket, Type};
 
-/// Connections that may wait to be accepted. Kafka's default of 50 is too small: some are dropped
-/// when thousands of clients reconnect at the same time.
+/// The length of the accept queue. With Kafka's default of 50, connections are dropped when thousands of clients
+/// reconnect at the same time.
 const BACKLOG: i32 = 1024;
 
 /// A bound port. Clients wait in its queue until an [`Acceptor`](super::Acceptor) serves it.
@@ -17,15 +17,14 @@ pub struct ListeningSocket {
 }
 
 impl ListeningSocket {
-    /// Listens on a host given by name or address. An empty host and `0.0.0.0` mean all IPv6 and
-    /// IPv4 addresses, as in Java: many clients find ::1 for localhost.
+    /// Listens on a host given by name or address. As in Java, an empty host and `0.0.0.0` mean all IPv6 and IPv4
+    /// addresses. IPv6 is included because many clients resolve localhost to ::1.
     ///
     /// # Errors
     /// The port is in use, or the host is not this machine.
     pub fn bind(host: &str, port: u16) -> io::Result<ListeningSocket> {
         if matches!(host, "" | "0.0.0.0") {
-            // The machine may have no IPv6, or another listener may have this port of an IPv6
-            // address.
+            // Fall back to IPv4 if the machine has no IPv6, or another listener uses this port on an IPv6 address.
             return ListeningSocket::bind_address((Ipv6Addr::UNSPECIFIED, port).into())
                 .or_else(|_| ListeningSocket::bind_address((Ipv4Addr::UNSPECIFIED, port).into()));
         }

@@ -7,7 +7,7 @@ use raftsman_sasl::Identity;
 use crate::log_rate::SharedLogLimiter;
 
 const TARGET: &str = "raftsman_audit::login";
-/// Untrusted clients cause failures at will, so only this many are logged in each period.
+/// The maximum number of failed authentications that are logged per period, since any client can cause them.
 const MAX_FAILURES: u32 = 100;
 /// Text that a client supplies is truncated to this length in the log.
 const MAX_SHOWN_CHARACTERS: usize = 300;

@@ -20,8 +20,8 @@ use crate::dispatcher::Peer;
 /// The first SaslHandshake version after which tokens are sent in SaslAuthenticate requests. After version 0, tokens
 /// are sent as raw frames.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
-/// The range of a session's lifetime. Zero would tell the client that there is no limit, and Java's
-/// client counts it in 63 bits of nanoseconds.
+/// The minimum and maximum session lifetime. A lifetime of zero would tell the client that the session never expires,
+/// and the Java client needs the lifetime in nanoseconds to fit into 63 bits.
 const LIFETIMES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(100 * 365 * 86_400));
 
 /// Authenticates the client of one connection.
@@ -34,9 +34,9 @@ pub(crate) struct Authenticator {
 }
 
 enum Stage {
-    /// The client has to choose a mechanism, unless it has a session.
+    /// No SASL exchange is in progress. A client without a session must choose a mechanism next.
     Begins,
-    /// The next frame contains a token, alone or in a request.
+    /// The next frame contains a SASL token, either raw or in a SaslAuthenticate request.
     Token {
         mechanism: Mechanism,
         is_bare: bool,
@@ -109,7 +109,8 @@ impl Authenticator {
             Stage::Begins => false,
         };
         let key = frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        // A session without an expiry needs no re-authentication, so the broker rejects such requests.
+        // A session without an expiry needs no re-authentication. Its SaslHandshake requests are passed on to the
+        // broker, which rejects them.
         let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
             Some(ApiKey::ApiVersions) if self.session.is_none() && awaits_token => self.late_api_versions(frame),
@@ -238,7 +239,7 @@ impl Authenticator {
         rejection.message.map_or_else(invalid, str::to_owned)
     }
 
-    /// Returns the session's lifetime.
+    /// Starts the session of an authenticated client, and returns the session's lifetime.
     fn begin_session(
         &mut self,
         mechanism: Mechanism,

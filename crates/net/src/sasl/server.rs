@@ -22,7 +22,8 @@ pub struct SaslSettings {
     pub mechanisms: Vec<(Mechanism, Option<Duration>)>,
     /// The password of each user of PLAIN.
     pub users: BTreeMap<String, String>,
-    /// This node's credentials for the same listener on other nodes. SCRAM credentials are accepted here too.
+    /// The credentials with which this node connects to the same listener on other nodes. If they are SCRAM
+    /// credentials, this listener accepts them too.
     pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
@@ -34,10 +35,11 @@ pub struct SaslSettings {
 }
 
 impl SaslSettings {
-    /// Large enough for passwords, and small enough to allow for thousands of unauthenticated clients.
+    /// The default request size limit before authentication. It is large enough for passwords, and small enough to
+    /// allow for thousands of unauthenticated clients.
     pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
 
-    /// PLAIN with these names and passwords.
+    /// Returns settings for SASL/PLAIN with these user names and passwords.
     pub fn plain(users: &[(&str, &str)]) -> SaslSettings {
         SaslSettings {
             mechanisms: vec![(Mechanism::Plain, None)],
@@ -71,7 +73,7 @@ pub struct SaslServer {
 }
 
 impl SaslServer {
-    /// Blocks until the OAuth provider's keys are fetched, if there are any.
+    /// Creates the server. If an OAuth provider is configured, blocks until its signing keys are fetched.
     ///
     /// # Errors
     /// The keys are required and cannot be fetched.

@@ -55,7 +55,7 @@ impl SigningKeys {
         self.current.borrow().clone()
     }
 
-    /// Asks for a fetch soon, and does not wait for it.
+    /// Asks the refresh thread to fetch the keys again soon, without waiting for the result.
     pub fn refetch(&self) {
         // A full channel means that a fetch is already requested.
         let _ = self.refetch.try_send(());

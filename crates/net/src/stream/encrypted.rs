@@ -15,14 +15,14 @@ use crate::log_rate::log_failed_dial;
 pub(crate) const TLS_HANDSHAKE: [u8; 2] = [22, 3];
 /// The first two bytes of a TLS record that reports an error.
 pub(crate) const TLS_ALERT: [u8; 2] = [21, 3];
-/// The fatal alert `unexpected_message`, by which clients without TLS recognize their mistake.
+/// The fatal TLS alert `unexpected_message`, sent to plaintext clients so that they can tell that the port uses TLS.
 const UNEXPECTED_MESSAGE: [u8; 7] = [21, 3, 3, 0, 2, 2, 10];
 
 /// The maximum size of a client's handshake, including its certificates.
 const MAX_HANDSHAKE_BYTES: usize = 32 << 10;
 /// The most encrypted bytes that are read in one system call.
 const MAX_READ_BYTES: usize = 128 << 10;
-/// The most encrypted bytes that wait for the socket. They are not charged to the byte budget.
+/// The maximum number of encrypted bytes that are buffered for writing. They are not charged to the byte budget.
 const MAX_UNSENT_BYTES: usize = 64 << 10;
 /// How long a rejected client has to read the alert.
 const LINGER: Duration = Duration::from_secs(1);
@@ -112,12 +112,12 @@ async fn linger(mut socket: Socket) {
         while socket.read(&mut [0; 512]).await? > 0 {}
         io::Result::Ok(())
     };
-    // The socket is closed in any case.
+    // The result is ignored, because the socket is closed in any case.
     let _ = timeout(LINGER, closing).await;
 }
 
 impl AsyncRead for Encrypted {
-    /// Fills the buffer with as many records as have arrived.
+    /// Fills the buffer with as many TLS records as have arrived.
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let start = buf.filled().len();
         while self.failure.is_none() && buf.remaining() > 0 {

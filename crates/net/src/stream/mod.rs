@@ -29,7 +29,7 @@ pub struct Stream {
     transport: Transport,
     /// When an outgoing connection has to re-authenticate.
     pub(crate) renew_session_at: Option<tokio::time::Instant>,
-    /// Set if the peer connected before the credentials were current.
+    /// Set if the peer connected to a starting controller whose stored credentials might still have been stale.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct DetachedStream(std::net::TcpStream);
 type Halves = (Box<dyn AsyncRead + Send + Unpin>, Box<dyn AsyncWrite + Send + Unpin>);
 
 impl Stream {
-    /// Turns off Nagle's algorithm, because small messages must not wait for more.
+    /// Wraps a TCP socket and turns off Nagle's algorithm, so that small messages are sent immediately.
     pub(crate) fn new(socket: TcpStream) -> io::Result<Stream> {
         socket.set_nodelay(true)?;
         Ok(Stream::over(Transport::Plain(Socket::new(socket))))
@@ -71,7 +71,7 @@ impl Stream {
         Ok(Stream::over(Transport::Tls(Encrypted::connect(self.into_socket()?, tls, host).await?)))
     }
 
-    /// The user that the client's certificate names, if it has shown one.
+    /// Returns the user name from the client's certificate, or `None` if the client presented no certificate.
     ///
     /// # Errors
     /// No rule of `ssl.principal.mapping.rules` matches the subject.
@@ -82,7 +82,7 @@ impl Stream {
         }
     }
 
-    /// The next reads return these bytes first.
+    /// Pushes bytes back into the stream, so that the next reads return them first.
     pub(crate) fn put_back(&mut self, bytes: Bytes) {
         self.unread = bytes;
     }
@@ -92,8 +92,8 @@ impl Stream {
         self.socket().tcp.peek(buffer).await
     }
 
-    /// Whether the peer has neither sent anything nor closed the connection. If it has, a byte may
-    /// be lost.
+    /// Whether the peer has neither sent anything nor closed the connection. The check may consume a byte, so do not
+    /// use the stream after a result of false.
     pub(crate) fn is_quiet(&mut self) -> bool {
         Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
     }

@@ -12,7 +12,7 @@ pub(crate) struct OpenSockets {
 }
 
 impl OpenSockets {
-    /// Lists a socket. The registration has to be dropped before the socket is closed.
+    /// Adds a socket to the set. The returned registration must be dropped before the socket is closed.
     pub(super) fn register(self: &Arc<Self>, descriptor: RawFd) -> Registration {
         self.sockets.lock().insert(descriptor);
         Registration { descriptor, open: Arc::clone(self) }

@@ -13,11 +13,11 @@ use super::open_sockets::{OpenSockets, Registration};
 
 /// A TCP socket with read-ahead and a handshake size limit for TLS.
 pub(super) struct Socket {
-    // Dropped before the socket is closed, so that the list never has a closed socket.
+    // The socket's entry in [`OpenSockets`]. Declared before `tcp`, so that it is removed before the socket closes.
     registration: Option<Registration>,
     pub(super) tcp: TcpStream,
-    /// How many bytes a system call reads. rustls asks for 4 KiB at a time, which would make system
-    /// calls cost more than decrypting.
+    /// The size of each read from the socket. rustls asks for only 4 KiB at a time, and with such small reads the
+    /// system calls would cost more than the decryption.
     pub(super) read_bytes: usize,
     /// Bytes that rustls has not read yet. The buffer is freed when empty.
     read_ahead: BytesMut,

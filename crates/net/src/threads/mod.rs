@@ -25,7 +25,7 @@ use crate::stream::OpenSockets;
 use crate::threads::inbox::Inbox;
 use crate::threads::serve::{Accepted, serve};
 
-/// Disk reads that the connections of one network thread may run at the same time.
+/// The maximum number of concurrent disk reads for the connections of one network thread.
 const MAX_DISK_READERS: usize = 16;
 
 /// `num.network.threads` threads, each with its own runtime. A thread serves its connections until
@@ -33,8 +33,8 @@ const MAX_DISK_READERS: usize = 16;
 pub struct NetworkThreads {
     shared: Shared,
     threads: Mutex<Vec<NetworkThread>>,
-    /// Number of threads that get new connections. There are more if `num.network.threads` was
-    /// higher before.
+    /// The number of threads that get new connections. More threads may be running if `num.network.threads` was
+    /// reduced.
     active: AtomicUsize,
     next: AtomicUsize,
 }

@@ -49,7 +49,7 @@ pub(crate) struct Accepted {
     listener: Arc<ListenerState>,
     place: ConnectionPermit,
     counted: OpenConnection,
-    /// `None` on a listener without TLS and SASL.
+    /// The connection's authentication slot and deadline, or `None` on a listener with neither TLS nor SASL.
     auth: Option<(PendingAuthentication, AuthenticationDeadline)>,
 }
 
@@ -61,7 +61,7 @@ impl ListenerState {
         Arc::new(ListenerState { security, http2, metrics, pending_authentications, handshakes, rejections })
     }
 
-    /// Counts a connection from which nothing was read, and prepares it for another thread.
+    /// Counts a newly accepted connection and prepares to move it to a network thread. The stream must be unread.
     pub(crate) fn accept(
         self: &Arc<Self>,
         stream: Stream,

@@ -26,7 +26,7 @@ fn another_field_is_an_error_unless_it_has_its_default() {
     let rejected = EncodeError::UnsupportedField { field: "ProduceRequest.transactional_id", version: 2 };
     assert_eq!(encode(&request, 2).err(), Some(rejected));
     assert!(encode(&ProduceRequest::default(), 2).is_ok());
-    // The replica id moved into a tagged struct: each version refuses the field that the other one
+    // The replica id moved into a tagged struct: each version rejects the field that the other one
     // uses.
     let state = ReplicaState { replica_id: 3, replica_epoch: 4 };
     let new = FetchRequest { replica_state: state, ..FetchRequest::default() };

@@ -62,7 +62,7 @@ impl DownConverter {
     /// Adds a batch, decompressed to at most `max_decompressed_bytes`.
     ///
     /// # Errors
-    /// zstd, which old clients cannot decompress and Kafka does not convert (KIP-110), or a damaged
+    /// zstd, which old clients cannot decompress and Kafka does not convert (KIP-110), or a corrupt
     /// batch. Messages added earlier are kept.
     pub fn push(&mut self, batch: &RecordBatch, max_decompressed_bytes: usize) -> Result<(), DownConversionError> {
         if self.is_full || batch.is_control() {

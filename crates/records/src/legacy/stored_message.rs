@@ -12,7 +12,7 @@ use crate::header::{BatchHeader, LEGACY_LOG_APPEND_TIME_BIT, MAGIC_V2, NO_SEQUEN
 const MAX_STORED_BYTES: usize = 256 << 20;
 
 /// An entry of a log from before Kafka 0.11, as stored: a record, or a wrapper with compressed
-/// ones. It may be damaged.
+/// ones. It may be corrupt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredMessage {
     /// For a wrapper, this is the offset of its last record.
@@ -63,7 +63,7 @@ impl StoredMessage {
     /// decompressed to at most `max_decompressed_bytes`.
     ///
     /// # Errors
-    /// The content of the wrapper is damaged, or not possible in its format.
+    /// The content of the wrapper is corrupt, or not possible in its format.
     pub fn records(&self, max_decompressed_bytes: usize) -> Result<Vec<StoredMessage>, BatchError> {
         let malformed = |what| BatchError::MalformedRecord { base_offset: self.offset, index: 0, what };
         let codec = self.codec.map_err(BatchError::UnknownCodec)?;

@@ -1,5 +1,5 @@
 //! Tests the crate through its public interface: built batches can be read, broken ones are
-//! refused, and nothing panics.
+//! rejected, and nothing panics.
 
 mod codecs;
 mod legacy;

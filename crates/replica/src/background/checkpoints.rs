@@ -12,11 +12,11 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 
-/// The pause between two early checkpoints, for each replica of the broker.
+/// The pause between two early checkpoints is this duration multiplied by the broker's number of replicas.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
 
-/// Writes checkpoints before their interval is over, because replicas have got their first records.
-/// A checkpoint visits all replicas, so the more there are, the rarer it is.
+/// Writes checkpoints ahead of the regular interval when replicas receive their first records. A checkpoint
+/// visits all replicas, so the pause between early checkpoints grows with the number of replicas.
 pub(crate) struct EarlyCheckpoints {
     directories: Vec<Arc<Directory>>,
     not_before: MonotonicTime,
@@ -101,7 +101,7 @@ pub(crate) fn find_corrupt_checkpoints(directory: &Arc<Directory>, core: &Core) 
 
 /// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
 pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
-    // The flag is cleared first, because a request from now on may be too late for this write and causes another one.
+    // Clear the flag first, so that a request that arrives too late for this checkpoint queues another one.
     directory.checkpoint_queued.store(false, Ordering::Release);
     let mut offsets = CheckpointedOffsets::default();
     let mut checkpoints = Vec::new();
@@ -163,7 +163,7 @@ fn write_log_starts(directory: &Arc<Directory>, replicas: &[Arc<Partition>], cor
         offsets.log_starts.insert(name, *start);
     }
     if let Err(error) = directory.files.write_log_start_offsets(&offsets.log_starts) {
-        // The next interval writes all files.
+        // Forget what was written, so that the next periodic checkpoint rewrites all files.
         *last = None;
         core.activity.note();
         return directory.write_failed(core, &error);

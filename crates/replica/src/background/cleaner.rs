@@ -28,7 +28,7 @@ pub(crate) struct Cleaner {
 
 struct CleanerState {
     config: CleanerConfig,
-    /// The numbers of the running threads.
+    /// The indexes of the running threads.
     running: BTreeSet<usize>,
     queue: CompactionQueue,
     window_began: Instant,
@@ -52,7 +52,8 @@ impl Cleaner {
         }
     }
 
-    /// Returns the numbers of threads that have to be started, see [`drive`].
+    /// Marks the missing cleaner threads as running and returns their indexes. The caller must start
+    /// [`drive`] for each.
     pub fn threads_to_start(&self) -> Vec<usize> {
         let mut state = self.state.lock();
         let wanted = state.threads();

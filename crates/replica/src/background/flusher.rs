@@ -18,7 +18,7 @@ pub(crate) struct FlushRound {
     directory: Arc<Directory>,
     journalled: Vec<(Arc<Partition>, JournalTicket)>,
     tickets: Vec<(Arc<Partition>, FlushTicket)>,
-    /// When the round began, if acks depend on it.
+    /// When the round began, or `None` if no ack waits for the round.
     awaited_since: Option<MonotonicTime>,
 }
 

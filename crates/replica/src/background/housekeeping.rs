@@ -14,12 +14,12 @@ use crate::background::checkpoints::{
 use crate::manager::Replicas;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 
-/// The interval between checks of leaders that have to act when time passes, and of streams that
-/// wait for a quota or have a new high watermark to send.
+/// The interval at which leaders check their timers, and at which streams are checked that wait for a quota
+/// or have a new high watermark to send.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
-/// How long files of deleted replicas are removed before other work has its turn.
+/// The time limit for removing deleted replicas' files in one run, so that other housekeeping is not delayed.
 const REMOVAL_TIME: Duration = Duration::from_millis(25);
-/// The delay of a retention check that is due while no controller confirms the metadata.
+/// How long a retention check is postponed while deletion is suspended, for example without controller contact.
 const RETENTION_RETRY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Housekeeping {
@@ -27,7 +27,7 @@ pub(crate) struct Housekeeping {
     early_checkpoints: EarlyCheckpoints,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
-    /// When the leaders' copiers run next, if this broker has object storage.
+    /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
     copy_at: Option<MonotonicTime>,
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
@@ -165,7 +165,8 @@ impl Housekeeping {
     }
 }
 
-/// Backups are due at the same moments on all brokers: at each multiple of their interval.
+/// Returns when records are next copied to object storage, if it is configured. Backups are due at each
+/// multiple of their interval in wall-clock time, so that all brokers run them together.
 fn next_copy(core: &Core) -> Option<MonotonicTime> {
     let config = &core.remote.as_ref()?.config;
     let until_backup = config.backup_interval.map(|interval| {
@@ -175,8 +176,8 @@ fn next_copy(core: &Core) -> Option<MonotonicTime> {
     Some(core.now() + until_backup.unwrap_or(Duration::MAX).min(config.task_interval))
 }
 
-/// Without a controller, leaders depend on their followers. This asks the followers whether they
-/// still follow, and fails the requests that wait on a leader that cannot continue.
+/// Probes the followers while no controller responds, because only they can then confirm this broker's
+/// leaders. Fails the requests that wait on a leader that is no longer confirmed.
 fn check_isolated_leaders(inner: &Replicas) {
     let core = &inner.core;
     let now = inner.core.now();
@@ -191,7 +192,7 @@ fn check_isolated_leaders(inner: &Replicas) {
     }
 }
 
-/// Runs until the replicas are shut down or dropped.
+/// Runs the housekeeping loop until the replicas are shut down or dropped.
 pub(crate) fn drive(core: &Core, inner: &Weak<Replicas>) {
     let mut housekeeping = Housekeeping::new(core);
     loop {

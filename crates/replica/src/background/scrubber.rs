@@ -39,7 +39,7 @@ pub(crate) fn load_progress(core: &Core, directory: &Directory) -> ScrubProgress
     progress
 }
 
-/// Runs until the broker stops or the directory fails.
+/// Runs scrub passes over a log directory until the broker stops or the directory fails.
 pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>, mut progress: ScrubProgress) {
     let started = Instant::now();
     while !directory.is_offline() {
@@ -80,7 +80,7 @@ impl<'a> Pass<'a> {
         replicas.retain(|replica| Arc::ptr_eq(replica.directory(), self.directory));
         let extents = replicas.iter().filter_map(|replica| replica.extent());
         self.total_bytes = extents.map(|extent| extent.size_bytes + SEGMENT_COST_BYTES).sum();
-        // A pass takes days, and must not keep deleted replicas in memory.
+        // Hold weak references, because a pass takes days and must not keep deleted replicas in memory.
         let ranked = |replica: Arc<Partition>| (rank(self.directory.id, replica.at), Arc::downgrade(&replica));
         let mut replicas: Vec<_> = replicas.into_iter().map(ranked).collect();
         replicas.sort_by_key(|(rank, _)| *rank);
@@ -105,7 +105,7 @@ impl<'a> Pass<'a> {
     }
 
     fn scrub_replica(&mut self, replica: &Arc<Partition>, rank: u32, from: Offset) -> ControlFlow<()> {
-        // Later appends wait for the next pass, because they may be faster than the scrub.
+        // Scrub only up to the current log end offset, because producers may append faster than the scrubber reads.
         let Some(end) = replica.extent().map(|extent| extent.log_end_offset) else { return ControlFlow::Continue(()) };
         if from == 0 {
             self.core.scrubber.failures.lock().remove(&replica.at);

@@ -37,16 +37,19 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
-        // Journalled partitions that are not in the map have been deleted, or are being closed under the journal pin.
+        // Journalled partitions that are not in the map have been deleted, or are being closed while
+        // `journal_pin` keeps the journal from being released.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }
 
-    /// Returns whether there is more to do.
+    /// Performs one step: writes some logs, syncs them, or releases the journal space. Returns whether there
+    /// is more to do.
     pub fn step(&mut self) -> bool {
         // Use at most half of the open file budget, and leave the rest to group commits.
         let has_space = self.unsynced.len() < self.directory.max_logs_per_flush() / 2;
-        // Read before `is_offline`: a failed close takes the directory offline, then drops the pin.
+        // Check `journal_pin` before `is_offline`. If closing a replica fails, the directory goes offline
+        // before the pin is unlocked, so this order never releases the journal after such a failure.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
         if self.directory.is_offline() {
             return false;
@@ -120,7 +123,7 @@ impl WriteBehind {
     }
 }
 
-/// Runs until the replicas are shut down or dropped.
+/// Rotates a directory's journal whenever that is due, until the replicas are shut down or dropped.
 pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>) {
     while directory.turns.next(|| core.now()) {
         if let Some(mut turn) = inner.upgrade().and_then(|inner| WriteBehind::begin(&inner, directory)) {

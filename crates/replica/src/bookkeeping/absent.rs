@@ -16,18 +16,18 @@ use crate::requests::unavailable::ReplicaUnavailable;
 pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
-    /// Whether the replica's files are intact, but have old messages that cannot be converted. They are kept when the
-    /// replica is copied again.
+    /// Whether the replica's files are intact, but have old messages that cannot be converted. The files are
+    /// kept when the replica is copied again.
     pub is_intact: bool,
 }
 
-/// The recovery points that other log directories had at startup for replicas that were opened.
+/// The recovery points of opened replicas that were found at startup in the checkpoints of other log directories.
 pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
 pub(crate) struct AbsentReplicas {
-    /// Replicas that are lost although their log directory works: they had been flushed, or their
-    /// topic id cannot be read.
+    /// Replicas that are lost although their log directory works: they are missing despite an earlier flush,
+    /// or their topic id cannot be read.
     pub gone: BTreeSet<TopicPartition>,
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
@@ -46,7 +46,7 @@ pub(crate) struct AbsentReplicas {
     pub is_missing_some: AtomicBool,
 }
 
-/// Replicas that the metadata counts on but that do not exist, and cannot be in a failed directory.
+/// Replicas that the metadata expects on this broker but that do not exist, and cannot be in a failed directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MissingReplicas {
     /// Replicas that are known to have existed, so their records may be lost.
@@ -68,7 +68,7 @@ pub(crate) fn relies_on_old_files(
 }
 
 impl AbsentReplicas {
-    /// Why this broker has no replica of a partition.
+    /// Returns why this broker has no replica of a partition.
     pub fn reason(&self, at: TopicIdPartition) -> ReplicaUnavailable {
         if self.in_failed_directory.lock().contains(&at) {
             ReplicaUnavailable::Offline
@@ -84,8 +84,8 @@ impl AbsentReplicas {
         self.files_lost.lock().remove(&at);
     }
 
-    /// Clears the missing replicas after a new registration. The image with that registration will
-    /// show which replicas the metadata counts on.
+    /// Clears the missing replicas after a new registration. The image with that registration will show which
+    /// replicas the metadata expects on this broker.
     pub fn on_registered(&self) {
         self.set_missing(MissingReplicas::default());
     }

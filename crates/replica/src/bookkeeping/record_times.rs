@@ -10,8 +10,7 @@ pub(crate) type Position = (TopicIdPartition, Offset);
 /// How long an unused record timestamp stays cached. Longer than the usual interval between two requests for metrics.
 const KEPT: Duration = Duration::from_secs(300);
 
-/// Times of records that were read from the logs' files, so that a consumer that does not advance
-/// costs only one lookup.
+/// A cache of record timestamps that were read from log files, so that a stalled consumer's lag costs only one lookup.
 #[derive(Debug, Default)]
 pub(crate) struct RecordTimes(Mutex<HashMap<Position, KnownTime>>);
 

@@ -27,7 +27,7 @@ impl SharedPartitions {
     }
 }
 
-/// The replicas of a partition if `me` is among them, otherwise none.
+/// Returns the replicas of a partition if `me` is among them, otherwise none.
 fn replicas_with(state: Option<&Arc<PartitionImage>>, me: BrokerId) -> &[BrokerId] {
     state.filter(|state| state.has_replica(me)).map_or(&[], |state| &state.replicas)
 }

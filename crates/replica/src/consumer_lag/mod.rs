@@ -25,7 +25,7 @@ use crate::publish::address_of;
 /// The longest time that one request spends on lookups in the logs' files. Positions are looked up
 /// in the order of the request. The time is well below the timeout of a broker that asks a leader.
 const FILE_LOOKUPS: Duration = Duration::from_millis(200);
-/// The longest time spent on lookups from the disk after a response.
+/// The time limit for reading record timestamps from disk after a response, to cache them for the next request.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// What a consumer has not read yet in a partition.
@@ -39,9 +39,9 @@ pub struct ConsumerLag {
 }
 
 impl ReplicaManager {
-    /// What consumers at these positions have not read yet, in the same order. `None` for a partition without a leader,
-    /// or whose leader does not respond. Asks a leader only if this broker has no in-sync replica. Never waits for a
-    /// disk.
+    /// Returns the consumer lag at each position, in the same order. An entry is `None` for a partition
+    /// without a leader, or whose leader does not respond. Asks a leader only if this broker has no in-sync
+    /// replica. Never waits for a disk.
     pub async fn consumer_lag(&self, positions: Vec<Position>) -> Vec<Option<ConsumerLag>> {
         let image = self.inner.core.image();
         let me = self.inner.core.me();
@@ -108,7 +108,7 @@ impl ReplicaManager {
         receiver.await.unwrap_or(nothing)
     }
 
-    /// Measures the positions. Also returns the first unread records whose times are not in memory.
+    /// Computes the lag at each position. Also returns the positions whose record timestamps have to be read from disk.
     fn measure_positions(
         &self,
         positions: &[Option<(Arc<Partition>, Offset)>],

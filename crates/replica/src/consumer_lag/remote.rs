@@ -62,7 +62,7 @@ fn request_to_pb(positions: &[Position]) -> pb::UnreadRequest {
 }
 
 /// # Errors
-/// If a topic id is malformed.
+/// Fails if a topic id is malformed.
 pub(crate) fn positions_from_pb(request: &pb::UnreadRequest) -> Result<Vec<Position>, Status> {
     let position = |position: &pb::Position| {
         let id = id_from_bytes("topic_id", &position.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;

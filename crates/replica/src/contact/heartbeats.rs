@@ -23,11 +23,12 @@ pub struct HeartbeatOutcome {
 pub(crate) struct Contact {
     rule: Mutex<ControllerContact>,
     session_timeout: Duration,
-    /// When the contact ends, in microseconds of the replicas' clock; 0 while this broker is
-    /// deposed. Kept outside the lock because every request reads it.
+    /// When the controller session expires, in microseconds of the replicas' clock, or 0 while this broker is
+    /// known to be fenced or unregistered. It is kept outside the `rule` mutex because every request reads
+    /// it.
     live_until: AtomicU64,
-    /// Whether unclean elections are allowed for topics without that setting in the metadata. True
-    /// until a controller denies it.
+    /// Whether unclean elections are allowed for topics without that setting in the metadata. True until a
+    /// controller reports otherwise.
     unclean_default: AtomicBool,
     /// Notified on each heartbeat response from a controller and each probe response from a follower.
     news: Notify,
@@ -78,7 +79,7 @@ impl Contact {
         micros(now) <= self.live_until.load(Ordering::Acquire)
     }
 
-    /// The send time of the last heartbeat whose response counted as contact; before that, the start time.
+    /// Returns the send time of the last heartbeat that renewed the session, or the startup time if there was none.
     pub fn last_response(&self) -> MonotonicTime {
         self.rule.lock().last()
     }
@@ -88,13 +89,14 @@ impl Contact {
         self.rule.lock().is_behind()
     }
 
-    /// Whether half a session has passed without a response. From then on the followers are probed, so that their
-    /// responses are there when the contact ends.
+    /// Whether half a session has passed without a heartbeat response. From then on the followers are probed,
+    /// so that their responses have arrived when the session expires.
     pub fn is_stale(&self, now: MonotonicTime) -> bool {
         !self.is_live(now + self.session_timeout / 2)
     }
 
-    /// Whether a leader with this confirmation by its followers may serve clients.
+    /// Whether a leader may serve clients. Either the controller or the followers (`confirmation`) must have
+    /// confirmed its leadership within the session timeout, and this broker must not be known to be fenced.
     pub fn may_serve(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
         self.rule.lock().may_serve(now, confirmation)
     }
@@ -133,7 +135,7 @@ impl Contact {
         rule.next_pause_check().min(rule.last() + self.session_timeout / 2 + Duration::from_millis(1))
     }
 
-    /// Whether this process was paused and does not know yet what happened meanwhile.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
     pub fn is_listening(&self, now: MonotonicTime) -> bool {
         !self.is_live(now) && self.rule.lock().is_listening(now)
     }

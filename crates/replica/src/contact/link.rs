@@ -9,7 +9,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The replicas' connection to the controller, implemented by the broker's lifecycle.
 ///
-/// The reports must not block: they are called from replication tasks and under locks.
+/// The reporting methods must not block: they are called from replication tasks and under locks.
 pub trait ControllerLink: Send + Sync + 'static {
     /// Asks the active controller to change in-sync replicas (KIP-497). At most one call is under
     /// way at a time, apart from one for a corrupt replica.
@@ -39,10 +39,10 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// flush in it failed.
     fn directory_offline(&self, directory: DirectoryId);
 
-    /// Reports the log directory of a replica: `actual` is where it is, or would be had that
-    /// directory not failed; `recorded` is what the metadata says, zero if nothing yet. The
-    /// controller has to know where they differ (KIP-858), even after `actual` has failed. Must not
-    /// block.
+    /// Reports the log directory of a replica. `actual` is the directory that holds the replica, or would
+    /// hold it if the directory had not failed. `recorded` is the directory in the metadata, or zero if there
+    /// is none yet. The controller must be told if the two differ (KIP-858), even after `actual` has failed.
+    /// Must not block.
     ///
     /// The default does nothing. That suits brokers with a single log directory that does not fail:
     /// the controller knows it from their registration.
@@ -59,15 +59,15 @@ pub struct IsrChange {
     /// The partition epoch that the change is based on. The controller rejects the change if its partition epoch
     /// differs.
     pub partition_epoch: PartitionEpoch,
-    /// The whole new ISR, each broker with the epoch that the leader knows it under (KIP-903).
+    /// The whole new ISR, with each member's broker epoch as known to the leader (KIP-903).
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election (KIP-704).
     pub recovered: bool,
     /// The last epoch in the leader's log, if the leader asks for a higher leader epoch instead of
     /// a new ISR.
     pub log_epoch: Option<LeaderEpoch>,
-    /// An intact replica, if the sender's is corrupt. A leader hands over to it, and a follower names
-    /// its leader to leave the ISR.
+    /// A broker with an intact replica, set if the sender's replica is corrupt. A leader names the broker
+    /// that should take over. A follower names its leader, and thereby asks to leave the ISR.
     pub intact_replica: Option<BrokerId>,
 }
 
@@ -75,7 +75,7 @@ pub struct IsrChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsrChangeResult {
     pub at: TopicIdPartition,
-    /// `None` if the change was made.
+    /// The reason for the rejection, or `ErrorCode::None` if the change was made.
     pub error: ErrorCode,
 }
 

@@ -34,7 +34,7 @@ pub(crate) trait DirectoryOwner: Sized {
     fn checkpoint_later(&self, directory: Arc<Directory<Self>>);
     /// Schedules the removal of the files in [`Directory::retired`].
     fn replicas_retired(&self);
-    /// Tells the controller, and takes the directory's replicas offline on another thread.
+    /// Reports the failed directory to the controller, and takes the directory's replicas offline on another thread.
     fn directory_failed(&self, directory: Arc<Directory<Self>>);
 }
 
@@ -68,7 +68,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub replicas: AtomicUsize,
     owner: Weak<O>,
     space: DiskSpace,
-    /// Limits how often too many open files are logged.
+    /// Rate-limits the log message about too many open files.
     open_files_log: Mutex<LogLimiter>,
     had_meta_properties: bool,
     offline: AtomicBool,
@@ -149,8 +149,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Whether there is space to write this many bytes. A part of the reserve is for the broker
-    /// itself. Call it before each write.
+    /// Whether there is disk space to write `bytes`. The broker's own writes may use a part of the reserved
+    /// space, but clients' writes may not. Call it before each write.
     pub fn has_space(&self, bytes: usize, for_client: bool) -> bool {
         let needed = if for_client { SpaceLevel::Sufficient } else { SpaceLevel::Reserve };
         self.space.before_write(bytes).unwrap_or_else(|| self.check_space_for(bytes)) >= needed
@@ -163,12 +163,12 @@ impl<O: DirectoryOwner> Directory<O> {
         space.map_or(true, |space| space.free >= self.space.reserve_of(space.total) + bytes)
     }
 
-    /// Whether clients' writes were rejected at the last check.
+    /// Whether clients' writes were rejected at the last disk space check.
     pub fn is_full(&self) -> bool {
         self.space.last_level() < SpaceLevel::Sufficient
     }
 
-    /// Free bytes at the last check, if there was one.
+    /// Free bytes at the last disk space check, if there was one.
     pub fn free_bytes(&self) -> Option<u64> {
         self.space.free_bytes()
     }
@@ -180,7 +180,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Raises the generation. If the disk is full, the generation is unchanged until the next checkpoint.
+    /// Raises and stores the directory's [`Generation`]. If the disk is full, the generation is unchanged
+    /// until the next checkpoint.
     pub fn advance_generation(self: &Arc<Self>, owner: &O) {
         if !self.is_offline()
             && let Err(error) = self.generation.advance(&self.files)
@@ -272,8 +273,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns
-    /// whether their paths are free.
+    /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns whether
+    /// their original paths can be reused.
     pub fn retire(self: &Arc<Self>, owner: &O, replicas: &[PathBuf], delay: Duration) -> bool {
         let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(owner, error)) else {
             return false;
@@ -284,8 +285,8 @@ impl<O: DirectoryOwner> Directory<O> {
         true
     }
 
-    /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether
-    /// their paths are free.
+    /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether their
+    /// original paths can be reused.
     pub fn set_strays_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf]) -> bool {
         self.set_aside(owner, replicas, UNKNOWN_TOPIC)
     }
@@ -299,9 +300,9 @@ impl<O: DirectoryOwner> Directory<O> {
         true
     }
 
-    /// Takes the directory offline until the broker restarts. After a failed write or flush the
-    /// state of the disk is unknown, and a second try may only seem to succeed. The housekeeping
-    /// thread takes the partitions offline, because the caller may hold the lock of one.
+    /// Takes the directory offline until the broker restarts. After a failed write or flush the state of the
+    /// disk is unknown, and a second try may only seem to succeed. The housekeeping thread takes the
+    /// partitions offline, because the caller may hold a partition's lock.
     pub fn fail(self: &Arc<Self>, owner: &O, reason: &dyn std::fmt::Display) {
         if self.offline.swap(true, Ordering::AcqRel) {
             return;

@@ -4,9 +4,9 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The minimum time between two group commits while no ack waits for them. Consumers wait for the high watermark, so a
-/// single record is flushed immediately. Without this interval a stream of single records would be flushed every few
-/// records.
+/// The minimum time between two group commits while no ack waits for them. The first record after an idle
+/// period is still flushed immediately, because consumers wait for the high watermark. Without this interval
+/// a stream of single records would be flushed every few records.
 const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub(crate) enum FlushUrgency {
     Delayed,
 }
 
-/// The partitions of a log directory that have something to flush. One thread takes them.
+/// The partitions of a log directory that have something to flush. The directory's flush thread drains the queue.
 pub(crate) struct FlushQueue<T> {
     state: Mutex<QueueState<T>>,
     /// Whether anything in the queue is urgent. Changed only while the state is locked, and kept
@@ -28,9 +28,9 @@ pub(crate) struct FlushQueue<T> {
 
 struct QueueState<T> {
     dirty: Vec<T>,
-    /// The thread waits for something to flush.
+    /// Whether the flush thread waits for something to flush.
     sleeping: bool,
-    /// The thread waits until the queued flush is due.
+    /// Whether the flush thread waits until the queued flush is due.
     pausing: bool,
     stop: bool,
     /// When the last group commit began.
@@ -65,7 +65,7 @@ impl<T> FlushQueue<T> {
         if urgency == FlushUrgency::Urgent {
             self.urgent.store(true, Ordering::Release);
         }
-        // A pausing thread wakes on its timeout for flushes that are not urgent.
+        // If the flush thread is waiting for a delayed flush, only an urgent flush needs to wake it before its timeout.
         let wake = state.sleeping || (state.pausing && urgency == FlushUrgency::Urgent);
         if wake {
             state.sleeping = false;

@@ -7,15 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
-/// How much the generation rises when the broker registers. A restored copy thereby overtakes the generations that the
-/// original reached without the controllers' knowledge, and the original is stale if it returns later.
+/// How much the generation rises when the broker registers. The step is large, so that a directory restored
+/// from a copy exceeds any generation that the original reached but never reported. The original is then
+/// detected as stale if it returns.
 const REGISTRATION_STEP: u64 = 1_000_000;
 
 pub(crate) struct Generation {
     /// The value on disk. Only this value is reported.
     stored: AtomicU64,
     /// The value to store next. Locked during the write. It is `None` until the broker has registered,
-    /// because a stale directory must not reach the remembered generation by restarting.
+    /// because a stale directory must not reach the generation that the controllers remember merely through
+    /// restarts.
     next: Mutex<Option<u64>>,
 }
 
@@ -28,7 +30,8 @@ impl Generation {
         self.stored.load(Ordering::Acquire)
     }
 
-    /// Lets the generation rise, beyond the one that the controllers remember.
+    /// Enables `advance` after a registration. The next generation will exceed `remembered`, the controllers'
+    /// last known one.
     pub fn begin(&self, remembered: u64) {
         *self.next.lock() = Some(remembered.max(self.stored()).saturating_add(REGISTRATION_STEP));
     }

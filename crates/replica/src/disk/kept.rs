@@ -11,7 +11,8 @@ use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
-    /// Locked while a topic's files are discarded, so that no other thread finds the disk full meanwhile.
+    /// The kept replicas. The mutex is held while a topic's files are discarded, so that no other thread
+    /// finds the disk full meanwhile.
     replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
     /// Replicas that were discarded to free disk space, and have yet to be reported to the controller.
     given_up: Mutex<Vec<TopicIdPartition>>,
@@ -39,7 +40,7 @@ impl KeptReplicas {
         self.replicas.lock().remove(&at)
     }
 
-    /// The kept replicas of one topic, or of all.
+    /// Returns the kept replicas of one topic, or of all.
     pub fn list(&self, topic: Option<TopicId>) -> Vec<TopicIdPartition> {
         let replicas = self.replicas.lock();
         topic.map_or_else(|| replicas.keys().copied().collect(), |topic_id| of_topic(&replicas, topic_id))
@@ -49,8 +50,9 @@ impl KeptReplicas {
         std::mem::take(&mut self.given_up.lock())
     }
 
-    /// Frees some of the disk space of deleted replicas: first of retired replicas, then of the topic that was deleted
-    /// first. Returns false if there is nothing left to remove.
+    /// Frees disk space by removing some files of deleted replicas. Replicas that are already scheduled for
+    /// removal go first, then the kept replicas of the oldest deleted topic. Returns false if there is
+    /// nothing left to remove.
     pub fn make_space(
         &self,
         files: &LogDirectory,
@@ -61,7 +63,8 @@ impl KeptReplicas {
         if retired.remove_some(files, None) {
             return true;
         }
-        // A topic may have been undeleted while this broker was down or disconnected.
+        // Deleting needs current metadata, because a topic may have been undeleted while this broker was down
+        // or disconnected.
         let Some(image) = permit() else { return false };
         let deleted = replicas.values().filter(|kept| image.deleted_partition(kept.at).is_some());
         let Some(oldest) = deleted.min_by_key(|kept| kept.deleted_at) else { return false };

@@ -19,7 +19,8 @@ impl LogMemory {
         }
     }
 
-    /// The bytes of recent batches, and of appends that are not written to their segments yet.
+    /// Returns the bytes used by the tail caches, and the bytes used by appends that are not written to their
+    /// segments yet.
     pub fn used_bytes(&self) -> (usize, usize) {
         (self.tail_caches.used_bytes(), self.deferred_writes.used_bytes())
     }

@@ -21,14 +21,15 @@ pub(crate) fn recorded_directory(state: &PartitionImage, broker: BrokerId) -> Op
     state.directories.get(index).copied()
 }
 
-/// Logs a failed sync at debug level. The ticket keeps the result, and its log decides what it
-/// means: a file may be missing because the log was truncated or deleted meanwhile.
+/// Logs a failed sync at debug level. The flush ticket also stores the error, and the partition's log decides
+/// whether it matters: a file may be missing because the log was truncated or deleted meanwhile.
 pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
     if let Err(error) = outcome {
         tracing::debug!("a sync failed: {error}");
     }
 }
 
-/// A read may need an index entry, a batch header and the batches from the disk. If it needs more
-/// than this many reads, the data does not stay in the page cache, and the read waits for the disk.
+/// The maximum number of times that one read loads missing data into the page cache and retries. A read may
+/// need an index entry, a batch header and the batches. If it needs more attempts, the data is not staying in
+/// the page cache, and the read falls back to blocking I/O.
 pub(crate) const MAX_COLD_READS: usize = 6;

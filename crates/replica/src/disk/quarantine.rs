@@ -29,7 +29,7 @@ impl Quarantine {
         Ok(())
     }
 
-    /// Adds the directory that `create` makes at the given path, which is unused.
+    /// Adds a quarantine entry. Chooses an unused path, and calls `create` to make the entry's directory there.
     pub fn add<E>(
         &self,
         files: &LogDirectory,

@@ -29,7 +29,8 @@ impl RetiredReplicas {
         self.waiting.lock().first().map(|(due, _)| *due)
     }
 
-    /// Removes some files of the next replica. Returns false if none is due. Without `now`, every replica is due.
+    /// Removes some files of the deleted replica that is due first. Returns false if none is due. If `now` is
+    /// `None`, the deletion delay is ignored.
     pub fn remove_some(&self, files: &LogDirectory, now: Option<MonotonicTime>) -> bool {
         let _removing = self.removing.lock();
         let is_due = |due: MonotonicTime| now.is_none_or(|now| due <= now);

@@ -5,8 +5,7 @@ use raftsman_log::fs::FileSystem;
 
 /// The reserve is at most the volume's size divided by this.
 const RESERVE_PART: u64 = 20;
-/// The most bytes to write before the next check, even on an empty disk: other programs may fill
-/// it, too.
+/// The most bytes to write before the next free space check, even on an empty disk: other programs may fill it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
 /// Disk space is reclaimed when the free space above the reserve falls below the volume's size divided by this. On a
 /// large volume, that quotient is capped at `CHECK_EVERY_BYTES`.
@@ -35,10 +34,10 @@ pub(crate) enum SpaceLevel {
 #[derive(Debug)]
 pub(crate) struct DiskSpace {
     reserve_bytes: u64,
-    /// Bytes that may be written before the next check.
+    /// Bytes that may be written before the next disk space check.
     until_check: AtomicI64,
     level: AtomicU8,
-    /// Free bytes at the last check; [`UNKNOWN`] before the first.
+    /// Free bytes at the last disk space check; [`UNKNOWN`] before the first.
     free_bytes: AtomicU64,
 }
 
@@ -53,14 +52,14 @@ impl DiskSpace {
         }
     }
 
-    /// Counts a write of this many bytes, and returns the level. `None` if the volume has to be
+    /// Accounts for a write of `bytes`. Returns the last known space level, or `None` if the volume has to be
     /// checked first.
     pub fn before_write(&self, bytes: usize) -> Option<SpaceLevel> {
         let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
         (self.until_check.fetch_sub(bytes, Ordering::Relaxed) >= bytes).then(|| self.last_level())
     }
 
-    /// The result of the last check.
+    /// The result of the last disk space check.
     pub fn last_level(&self) -> SpaceLevel {
         match self.level.load(Ordering::Relaxed) {
             0 => SpaceLevel::Exhausted,
@@ -69,7 +68,7 @@ impl DiskSpace {
         }
     }
 
-    /// Free bytes at the last check; `None` before the first.
+    /// Free bytes at the last disk space check; `None` before the first.
     pub fn free_bytes(&self) -> Option<u64> {
         Some(self.free_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes != UNKNOWN)
     }

@@ -1,4 +1,4 @@
-//! When the batches in a directory's journal are written to their segments.
+//! Schedules journal rotations, in which the batches in a directory's journal are written to their segments.
 
 use std::time::Duration;
 
@@ -7,9 +7,10 @@ use raftsman_types::MonotonicTime;
 
 /// The longest wait between journal rotations under load. Each segment then gets few and large writes.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
-/// The wait after the last flush. It is short, so that tools that read segments soon see new records.
+/// The delay from the last flush to the next journal rotation. It is short, so that tools that read segments
+/// soon see new records.
 const QUIET_WAIT: Duration = Duration::from_millis(200);
-/// The wait after the disk was full or too many files were open.
+/// The delay before a journal rotation is retried after the disk was full or too many files were open.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
@@ -20,7 +21,7 @@ pub(crate) struct TurnSchedule {
 
 #[derive(Default)]
 struct ScheduleState {
-    /// The first and the last use of the journal since its last turn.
+    /// The first and the last use of the journal since its last rotation.
     used: Option<(MonotonicTime, MonotonicTime)>,
     is_crowded: bool,
     not_before: Option<MonotonicTime>,
@@ -83,8 +84,8 @@ impl TurnSchedule {
         !state.stop
     }
 
-    /// Leaves the disk to the flushes for a moment, unless the journal is running out of space. Returns false once the
-    /// schedule is stopped.
+    /// Sleeps for `pause` so that group commits can use the disk, unless the journal is running out of space.
+    /// Returns false once the schedule is stopped.
     pub fn pause(&self, pause: Duration) -> bool {
         let mut state = self.state.lock();
         if !state.stop && !state.is_crowded {

@@ -8,8 +8,8 @@ use crate::disk::writes::{DiskWrites, PendingWrite};
 
 /// The longest time that a disk has to work normally after a stall before it is trusted again.
 const MAX_PROBATION: Duration = Duration::from_secs(30);
-/// A disk counts as hung after this many times the stall timeout. Failing a directory cannot be undone without a
-/// restart, so it takes longer than fencing.
+/// A disk counts as hung after this many times the stall timeout. Failing a directory cannot be undone
+/// without a restart, so this timeout is longer than the one for fencing the broker.
 const HUNG_FACTOR: u32 = 5;
 
 /// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when
@@ -20,7 +20,7 @@ const HUNG_FACTOR: u32 = 5;
 /// long as the stall lasted. Otherwise a disk that stalls again and again would take its replicas
 /// offline each time.
 ///
-/// A long gap between checks does not count. The disk is checked with every heartbeat, so a gap
+/// A long gap between checks does not count as a stall. The disk is checked with every heartbeat, so a gap
 /// means that this process was paused (or sent no heartbeats, and is fenced for that).
 #[derive(Debug)]
 pub(crate) struct DiskWatch {
@@ -36,29 +36,28 @@ struct WatchState {
     /// When the oldest blocked write began, while there is one.
     stuck_since: Option<MonotonicTime>,
     checked_at: Option<MonotonicTime>,
-    /// When the last long gap between checks was noticed. Operations that were under way then are
-    /// timed from there.
+    /// When a pause of this process was last detected. Operations that began earlier are timed from this moment.
     resumed_at: Option<MonotonicTime>,
-    /// Until then the disk still counts as stalled, although it works again.
+    /// The time until which a disk that has recovered from a stall still counts as stalled.
     on_probation_until: Option<MonotonicTime>,
     was_stalled: bool,
     /// Whether an operation had been waiting for `max_wait` at the last check.
     is_unresponsive: bool,
     /// When the checkpoint write in progress began, if there is one.
     checkpoint_since: Option<MonotonicTime>,
-    /// The longest flush that acks could wait for, since it was last taken.
+    /// The duration of the longest flush that could delay acks, since the last call of `take_longest_flush`.
     longest_flush: Option<Duration>,
 }
 
 impl WatchState {
-    /// How long an operation has taken, without the time in which this process was paused.
+    /// Returns how long an operation has taken, without the time in which this process was paused.
     fn waited(&self, since: MonotonicTime, now: MonotonicTime) -> Duration {
         now.since(self.resumed_at.map_or(since, |resumed_at| resumed_at.max(since)))
     }
 }
 
 impl DiskWatch {
-    /// `max_wait` is how long one step may take.
+    /// Creates a watch that reports a stall when a write or one step of a flush takes `max_wait` or longer.
     pub fn new(max_wait: Duration) -> DiskWatch {
         DiskWatch { max_wait, state: Mutex::default(), writes: DiskWrites::new() }
     }
@@ -94,7 +93,7 @@ impl DiskWatch {
         self.state.lock().waits_since = None;
     }
 
-    /// Records the duration of a flush that acks could wait for.
+    /// Records the duration of a flush that could delay acks.
     pub fn record_flush_time(&self, took: Duration) {
         let mut state = self.state.lock();
         state.longest_flush = state.longest_flush.max(Some(took));
@@ -109,8 +108,8 @@ impl DiskWatch {
         self.state.lock().checkpoint_since = since;
     }
 
-    /// Whether the disk did not respond at the last check. False for a disk that responds again but is still on
-    /// probation.
+    /// Whether the disk did not respond at the last check. False for a disk that responds again but still
+    /// counts as stalled.
     pub fn is_unresponsive(&self) -> bool {
         self.state.lock().is_unresponsive
     }
@@ -134,7 +133,7 @@ impl DiskWatch {
         took.clamp(self.max_wait, MAX_PROBATION.max(self.max_wait))
     }
 
-    /// Whether the replicas on this disk should not be relied on now. Logs every change.
+    /// Whether the disk is stalled, or has recovered too recently to be trusted. Logs every change of the result.
     pub fn is_stalled(&self, now: MonotonicTime, directory: &Path) -> bool {
         let mut state = self.state.lock();
         self.notice_gap(&mut state, now);

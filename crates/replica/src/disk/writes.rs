@@ -7,12 +7,12 @@ use raftsman_types::MonotonicTime;
 const SLOTS: usize = 64;
 const FREE: u64 = 0;
 
-/// When each write that is under way on a directory's disk began.
+/// Tracks the start time of each write in progress on a log directory's disk.
 ///
 /// Each write takes a slot without a lock, because an append may take only a microsecond.
 #[derive(Debug)]
 pub(crate) struct DiskWrites {
-    /// The millisecond in which each write began, plus one.
+    /// The start time of each write in milliseconds, plus one so that 0 can mark a free slot.
     slots: [AtomicU64; SLOTS],
     /// The slot that the next write tries first.
     next: AtomicUsize,
@@ -45,7 +45,7 @@ impl DiskWrites {
         if let Some(slot) = slot
             && slot != first
         {
-            // The first slot may be taken by a write that is blocked for long.
+            // Start the next search at this slot, because a blocked write may occupy the first slot for a long time.
             self.next.store(slot, Ordering::Relaxed);
         }
         PendingWrite { writes: self, slot }
@@ -57,7 +57,7 @@ impl DiskWrites {
         begun.min().map(|since| MonotonicTime::from_millis(since - 1))
     }
 
-    /// Result of the last check for a blocked write.
+    /// Whether the last check found a blocked write.
     pub fn is_stuck(&self) -> bool {
         self.stuck.load(Ordering::Relaxed)
     }

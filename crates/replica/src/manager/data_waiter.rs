@@ -23,7 +23,7 @@ pub struct DataWaker {
 }
 
 impl DataWaker {
-    /// Does nothing if the waiter was dropped.
+    /// Marks the partition as changed and wakes the waiter. Does nothing if the waiter was dropped.
     pub fn send(&self) {
         if let Some(changed) = self.changed.upgrade() {
             changed.add(self.number);

@@ -13,20 +13,22 @@ use crate::ReplicaManager;
 use crate::partition::core::{Core, Directory};
 
 impl ReplicaManager {
-    /// The online log directories. Access them through these file systems, which give up on a hung disk.
+    /// Returns the file system and path of each online log directory. Use these file systems for access,
+    /// because their calls fail instead of blocking forever on a hung disk.
     pub fn online_file_systems(&self) -> Vec<(Arc<dyn FileSystem>, PathBuf)> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
         online.map(|directory| (Arc::clone(directory.files.file_system()), directory.path.clone())).collect()
     }
 
-    /// The longest flush since the last call that acks could wait for.
+    /// Returns the duration of the longest flush since the last call, among the flushes that could delay acks.
     pub fn take_longest_flush(&self) -> Option<Duration> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
         online.filter_map(|directory| directory.disk.take_longest_flush()).max()
     }
 
-    /// Whether the controller may compare this broker's delays with those of the others. Catching up
-    /// after a start makes flushes long, and a demotion would keep the broker from becoming ready.
+    /// Whether the controller may compare this broker's latency with other brokers' to detect a slow broker.
+    /// This is false while the broker catches up after startup: its flushes are slow then, and a demotion
+    /// would keep it from becoming ready.
     pub fn is_comparable(&self) -> bool {
         let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
         self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
@@ -51,8 +53,9 @@ impl ReplicaManager {
         self.has_stalled_disk();
     }
 
-    /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
-    /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
+    /// Returns a watch channel that becomes true when a write has blocked for so long that the disk counts as
+    /// stalled, and false when the write returns. Meanwhile the writing thread is blocked, with every task on
+    /// it.
     pub fn stuck_writes(&self) -> watch::Receiver<bool> {
         self.inner.stuck_writes.subscribe()
     }
@@ -70,7 +73,7 @@ impl ReplicaManager {
     }
 
     /// Fails each directory whose disk hangs while another one works. If all disks hang, the cause is
-    /// probably the host, and the broker waits for it.
+    /// probably the host, and the broker waits for the host to recover.
     fn fail_hung_directories(&self, now: MonotonicTime) {
         let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());
         for hung in online().filter(|directory| directory.is_hung(now)) {

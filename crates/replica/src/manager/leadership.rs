@@ -25,7 +25,7 @@ impl ReplicaManager {
         core.contact.is_live(core.now())
     }
 
-    /// Waits until a controller responds (`true`), or none has for a session (`false`).
+    /// Waits until [`is_in_contact`](Self::is_in_contact) equals `in_contact`.
     pub async fn wait_for_contact(&self, in_contact: bool) {
         self.core().contact.wait_until(|| self.is_in_contact() == in_contact).await;
     }
@@ -44,9 +44,9 @@ impl ReplicaManager {
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
     }
 
-    /// After a pause of this process: a future that completes once it is known whether this broker's leaders were
-    /// replaced meanwhile, or after a short time. `None` if there is nothing to wait for. Requests handled earlier
-    /// might report lost leaders although none was lost.
+    /// If this process has just resumed from a pause, returns a future that completes once it is known
+    /// whether this broker's leaders were replaced, or after a short timeout. Otherwise returns `None`.
+    /// Requests that are handled before the future completes might wrongly report a lost leadership.
     pub fn listening(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
         self.is_listening().then(|| {
             let core = Arc::clone(self.core());
@@ -54,7 +54,7 @@ impl ReplicaManager {
         })
     }
 
-    /// Whether this process was paused and does not know yet what happened meanwhile.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
     pub(crate) fn is_listening(&self) -> bool {
         let core = self.core();
         if core.contact.is_live(core.now()) {
@@ -67,7 +67,8 @@ impl ReplicaManager {
         core.contact.is_listening(core.now())
     }
 
-    /// Handles a follower's response to a probe. If all leaders here are then confirmed, the wait after a pause ends.
+    /// Handles a follower's response to a probe. After a process pause, requests stop waiting once the
+    /// followers have confirmed all of this broker's leaders.
     pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
@@ -78,8 +79,10 @@ impl ReplicaManager {
         core.contact.on_probe_response();
     }
 
-    /// While no controller responds, a leader may have been replaced within the last session. Wait for this proof
-    /// before a read that must not return outdated state. `None` if there is nothing to wait for.
+    /// Asks the followers to confirm that this broker still leads the partition. Returns the pending
+    /// confirmation, or `None` if there is nothing to wait for. Wait for it before a read that must not
+    /// return stale state: while no controller responds, the leader may have been replaced within the last
+    /// session.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
         let core = self.core();
         if core.contact.is_live(core.now()) {
@@ -93,7 +96,7 @@ impl ReplicaManager {
     }
 }
 
-/// A wait until the followers have confirmed that a replica was still the leader when it was asked.
+/// A pending confirmation by the followers that a replica was still the leader at the time `since`.
 pub struct ProofOfLeadership {
     core: Arc<Core>,
     partition: Arc<Partition>,

@@ -21,7 +21,8 @@ impl ReplicaManager {
         Some(BucketMeasures { copying, reading, cache_bytes: remote.cache.bytes() })
     }
 
-    /// The bytes of recent batches, and of appends that are not written to their segments yet.
+    /// Returns the bytes used by the tail caches, and the bytes used by appends that are not written to their
+    /// segments yet.
     pub fn measure_memory(&self) -> (usize, usize) {
         self.inner.memory.used_bytes()
     }
@@ -33,7 +34,7 @@ impl ReplicaManager {
         }
     }
 
-    /// How long the flushes of each online log directory took.
+    /// Calls `visit` with the path and the flush duration histogram of each log directory.
     pub fn visit_flushes(&self, mut visit: impl FnMut(&std::path::Path, &Histogram)) {
         for directory in self.inner.directories.iter() {
             visit(&directory.path, &directory.files.metrics().flushes);
@@ -47,7 +48,7 @@ impl ReplicaManager {
         self.inner.replicas().iter().filter(|partition| responds(partition)).filter_map(|p| p.measure()).collect()
     }
 
-    /// What the metadata says about this broker's partitions.
+    /// Returns what the metadata says about this broker's partitions.
     pub fn measure_assigned(&self) -> AssignedPartitions {
         let image = self.inner.core.image();
         let me = self.inner.core.me();

@@ -3,7 +3,8 @@ use raftsman_types::TopicIdPartition;
 use crate::{AppendError, MirrorChange, MirrorLog, ReplicaManager};
 
 impl ReplicaManager {
-    /// `None` unless this broker leads the partition and its topic is a read-only mirror.
+    /// Returns the state of a mirror partition's log, or `None` unless this broker leads the partition and
+    /// its topic is a read-only mirror.
     pub fn mirror_log(&self, at: TopicIdPartition) -> Option<MirrorLog> {
         self.partition(at)?.mirror_log()
     }
@@ -11,8 +12,8 @@ impl ReplicaManager {
     /// Changes a mirror topic's log if its epochs and its end are still those of `based_on`. May block on the disk.
     ///
     /// # Errors
-    /// `NotLeaderOrFollower` if the epochs or the end differ, or if the mirror state does not allow the change. After
-    /// any error, some of the batches or markers may have been appended.
+    /// Returns `NotLeaderOrFollower` if the epochs or the end differ, or if the mirror state does not allow
+    /// the change. After any error, some of the batches or markers may have been appended.
     pub fn change_mirror(
         &self,
         at: TopicIdPartition,

@@ -69,8 +69,9 @@ pub(crate) struct Replicas {
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
-    /// Locked from listing the replicas until their checkpoints are written, and during an undelete,
-    /// whose log start offsets such a write would otherwise overwrite.
+    /// Held by a checkpoint from listing the replicas until the files are written. An undelete also holds
+    /// this mutex, so that a concurrent checkpoint cannot overwrite the log start offsets that the undelete
+    /// restores.
     pub checkpointing: Mutex<()>,
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
@@ -82,8 +83,8 @@ pub(crate) struct Replicas {
     pub drivers: Box<dyn Drivers>,
 }
 
-/// What runs the background work: threads and tasks, or a simulation that takes each step by hand
-/// and needs none of these methods.
+/// Runs the background work on threads and tasks. The default methods do nothing, which suits a simulation
+/// that runs each step itself.
 pub(crate) trait Drivers: Send + Sync {
     /// Starts the threads, and the tasks for ISR changes and for object storage.
     fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
@@ -108,7 +109,7 @@ pub(crate) trait Drivers: Send + Sync {
     /// Starts the task that keeps a stream to a leader open.
     fn start_fetch_stream(&self, _: &Arc<Core>, _: &Arc<FetchStream>) {}
 
-    /// Stops the cleaner and the tasks. The other threads end with their queues.
+    /// Stops the cleaner and the tasks. The other threads end when their queues are stopped.
     fn stop(&self) {}
 
     /// Waits until the threads have ended. They must have been stopped before.
@@ -133,7 +134,7 @@ impl ReplicaManager {
         self.inner.corrupt.lock().keys().copied().collect()
     }
 
-    /// How many replicas have not been in sync since this broker started; `None` until it knows its
+    /// Returns how many replicas have not been in sync since this broker started; `None` until it knows its
     /// replicas. Those on a failed or full disk do not count, because waiting does not help them.
     pub fn catching_up(&self) -> Option<usize> {
         self.inner.awaited.count(|at| match self.inner.partitions.read().get(at) {
@@ -152,7 +153,6 @@ impl ReplicaManager {
         self.inner.directories.iter().all(|directory| directory.is_cordoned())
     }
 
-    /// The number of log directories that are offline.
     pub fn offline_directories(&self) -> usize {
         self.inner.unusable.len() + self.inner.directories.iter().filter(|d| d.is_offline()).count()
     }
@@ -179,7 +179,7 @@ impl ReplicaManager {
     /// [`appender`](ReplicaManager::appender) instead.
     ///
     /// # Errors
-    /// [`AppendError`]. Nothing was written, except after `Storage`, when that is unknown.
+    /// Nothing was written after an error, except that the outcome is unknown after `AppendError::Storage`.
     pub fn append(
         &self,
         at: TopicIdPartition,
@@ -191,7 +191,7 @@ impl ReplicaManager {
     }
 
     /// # Errors
-    /// This broker has no usable replica of the partition.
+    /// Fails if this broker has no usable replica of the partition.
     pub fn appender(&self, at: TopicIdPartition) -> Result<Appender, AppendError> {
         Ok(Appender::new(self.replica(at)?))
     }
@@ -227,7 +227,7 @@ impl ReplicaManager {
     /// [`await_deletion`](ReplicaManager::await_deletion) waits for that.
     ///
     /// # Errors
-    /// [`DeleteRecordsError`]. Nothing was deleted, except after `Storage`, when that is unknown.
+    /// Nothing was deleted after an error, except that the outcome is unknown after `DeleteRecordsError::Storage`.
     pub fn delete_records(&self, at: TopicIdPartition, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
         self.replica(at)?.delete_records(offset)
     }
@@ -261,8 +261,8 @@ impl ReplicaManager {
                 outcome = tokio::time::timeout(OWN_DISK_TIMEOUT, waiting).await;
             }
             match outcome {
-                // The low watermark may have risen further, or fallen because a broker returned.
-                // The requested offset was reached.
+                // Report at least the requested offset, which was reached. Since then the low watermark may
+                // have risen, or fallen because a broker returned.
                 Ok(Ok(Ok(()))) => Ok(tiered_start.or(partition.low_watermark()).unwrap_or(0).max(deleted.before)),
                 Ok(Ok(Err(error))) => Err(error.into()),
                 // The replica was closed and dropped its waiters.
@@ -276,7 +276,7 @@ impl ReplicaManager {
     /// [`await_fetch`](ReplicaManager::await_fetch).
     ///
     /// # Errors
-    /// [`FetchError`].
+    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
     pub fn fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
         self.replica(at)?.fetch(read)
     }
@@ -285,7 +285,7 @@ impl ReplicaManager {
     /// immediately, others on a blocking thread of the runtime.
     ///
     /// # Errors
-    /// [`FetchError`].
+    /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
     pub async fn await_fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
         let partition = self.replica(at)?;
         let fetched = match partition.fetch_without_waiting(read) {
@@ -301,8 +301,7 @@ impl ReplicaManager {
         fetched.inspect_err(|error| partition.traffic.read_failed(*error))
     }
 
-    /// The in-sync followers of a partition that this broker leads and that have the records from this
-    /// offset on.
+    /// Returns the in-sync followers that have the records from `offset` on, if this broker leads the partition.
     pub fn followers_with(&self, at: TopicIdPartition, offset: Offset) -> Vec<BrokerId> {
         self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
     }
@@ -338,7 +337,7 @@ impl ReplicaManager {
     /// it is.
     ///
     /// # Errors
-    /// If a thread cannot be started.
+    /// Fails if a thread cannot be started.
     pub fn reconfigure_cleaner(&self, config: CleanerConfig) -> std::io::Result<()> {
         self.inner.drivers.reconfigure_cleaner(&self.inner, config)
     }
@@ -347,13 +346,13 @@ impl ReplicaManager {
         &self.inner.core
     }
 
-    /// The replica, if this broker has it. Returns `None` while a write to its directory is
-    /// blocked: waiting for the replica's lock would block the caller, too.
+    /// Returns the replica, if this broker has it. Returns `None` while a write to its directory is blocked:
+    /// waiting for the replica's lock would block the caller, too.
     pub(crate) fn partition(&self, at: TopicIdPartition) -> Option<Arc<Partition>> {
         self.inner.partitions.read().get(&at).filter(|partition| !partition.directory().is_write_stuck()).cloned()
     }
 
-    /// Like [`partition`](Self::partition), with the reason if there is none.
+    /// Like [`partition`](Self::partition), but returns the reason if the replica is unavailable.
     pub(crate) fn replica(&self, at: TopicIdPartition) -> Result<Arc<Partition>, ReplicaUnavailable> {
         self.partition(at).ok_or_else(|| match self.inner.core.is_deleted(at) {
             true => ReplicaUnavailable::Deleted,
@@ -363,7 +362,7 @@ impl ReplicaManager {
 }
 
 impl Replicas {
-    /// The stream to a partition's leader, which is opened if there is none.
+    /// Returns the stream to a partition's leader, which is opened if there is none.
     pub fn stream(&self, leader: BrokerId, at: TopicIdPartition) -> Arc<FetchStream> {
         let index = stream_of(at, stream_count(&self.core.image(), &self.core.config));
         let mut streams = self.streams.lock();

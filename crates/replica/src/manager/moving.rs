@@ -28,7 +28,7 @@ pub enum MoveReplicaError {
     TooManyOpenFiles,
     #[error("the topic's name is too long for the name of a copy")]
     NameTooLong,
-    /// The replica will be created in the requested directory if this broker gets it.
+    /// This broker has no such replica. If it is assigned one later, the replica is created in the requested directory.
     #[error("this broker does not have the replica")]
     NotHere,
     #[error("there is no such partition")]
@@ -59,9 +59,10 @@ impl ReplicaManager {
     /// created. May block on the disk.
     ///
     /// # Errors
-    /// [`MoveReplicaError`]. Nothing has changed, except after `NotHere` and `UnknownPartition`.
+    /// An error changes nothing, except that after `NotHere` and `UnknownPartition` the directory is
+    /// remembered for the replica's later creation.
     pub fn move_replica(&self, replica: &TopicPartition, directory: &str) -> Result<(), MoveReplicaError> {
-        // The set of replicas must not change meanwhile.
+        // Hold `publishing`, so that the set of replicas cannot change while the move is set up.
         let publishing = self.inner.publishing.lock();
         if publishing.stopped {
             return Err(MoveReplicaError::ReplicaOffline);

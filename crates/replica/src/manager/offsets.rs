@@ -34,8 +34,8 @@ impl ReplicaManager {
     /// calling thread: lookups that read batches run on a blocking thread of the runtime.
     ///
     /// # Errors
-    /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet
-    /// (KIP-207).
+    /// Fails if this broker cannot serve the lookup. Returns `OffsetNotAvailable` if a new leader does not
+    /// know the high watermark yet (KIP-207).
     pub async fn await_list_offset(
         &self,
         at: TopicIdPartition,
@@ -57,7 +57,7 @@ impl ReplicaManager {
     /// Like [`await_list_offset`](ReplicaManager::await_list_offset), with a deadline for object storage.
     ///
     /// # Errors
-    /// The same as for `listed`.
+    /// Fails in the same cases as `await_list_offset`.
     pub async fn list_offset_until(
         &self,
         deadline: Instant,
@@ -93,8 +93,8 @@ impl ReplicaManager {
     /// [`await_list_offset`](ReplicaManager::await_list_offset).
     ///
     /// # Errors
-    /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet
-    /// (KIP-207).
+    /// Fails if this broker cannot serve the lookup. Returns `OffsetNotAvailable` if a new leader does not
+    /// know the high watermark yet (KIP-207).
     pub fn list_offset(
         &self,
         at: TopicIdPartition,
@@ -110,7 +110,7 @@ impl ReplicaManager {
     /// or earlier, and the log end. The latest come first, at most `max_offsets`. May wait for the disk.
     ///
     /// # Errors
-    /// [`FetchError`].
+    /// Fails if this broker has no usable replica or the replica cannot serve the lookup.
     pub fn list_segment_offsets(
         &self,
         at: TopicIdPartition,
@@ -120,11 +120,11 @@ impl ReplicaManager {
         self.replica(at)?.list_segment_offsets(timestamp, max_offsets)
     }
 
-    /// The largest leader epoch in the log that is not later than `epoch`, and the offset after its
+    /// Returns the largest leader epoch in the log that is not later than `epoch`, and the offset after its
     /// last record (KIP-279).
     ///
     /// # Errors
-    /// [`FetchError`].
+    /// Fails if this broker has no usable replica or the replica cannot serve the lookup.
     pub fn offset_for_leader_epoch(
         &self,
         at: TopicIdPartition,
@@ -139,7 +139,7 @@ impl ReplicaManager {
     /// storage has.
     ///
     /// # Errors
-    /// [`FetchError`].
+    /// Fails if this broker cannot serve the lookup, and with `FetchError::Bucket` if the deadline passes.
     pub async fn epoch_end(
         &self,
         deadline: Instant,

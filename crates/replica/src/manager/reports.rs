@@ -46,7 +46,8 @@ impl ReplicaManager {
         self.inner.leaderless.lock().take_unsent()
     }
 
-    /// Call this for each new heartbeat stream, because the controller may lack the earlier reports.
+    /// Queues all log reports to be sent again. Call it for each new heartbeat stream, because the controller
+    /// may lack the earlier reports.
     pub fn resend_log_reports(&self) {
         self.inner.leaderless.lock().resend_all();
     }

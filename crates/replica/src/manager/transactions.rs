@@ -12,7 +12,7 @@ impl ReplicaManager {
     /// Whether a producer's transaction is open in a partition.
     ///
     /// # Errors
-    /// This broker cannot append to the partition.
+    /// Fails if this broker cannot append to the partition.
     pub fn transaction_status(
         &self,
         at: TopicIdPartition,
@@ -22,11 +22,11 @@ impl ReplicaManager {
         self.replica(at)?.transaction_status(producer_id, producer_epoch)
     }
 
-    /// Appends a marker for a coordinator on this broker whose state is based on the log as it was
-    /// when `leader_epoch` began.
+    /// Appends a transaction marker for a coordinator on this broker. `leader_epoch` is the epoch in which
+    /// the coordinator loaded its state from the log.
     ///
     /// # Errors
-    /// [`AppendError`]. Nothing was written, except after `Storage`, when that is unknown.
+    /// Nothing was written after an error, except that the outcome is unknown after `AppendError::Storage`.
     pub fn append_marker(
         &self,
         at: TopicIdPartition,
@@ -41,8 +41,8 @@ impl ReplicaManager {
     /// waiting, and they share a flush.
     ///
     /// # Errors
-    /// After `NotLeaderOrFollower`, `NotEnoughReplicasAfterAppend` and `TimedOut` the marker may
-    /// still be committed. It can be repeated.
+    /// After `NotLeaderOrFollower`, `NotEnoughReplicasAfterAppend` and `TimedOut` the marker may still be
+    /// committed. The call can be retried.
     pub fn end_transaction(
         &self,
         at: TopicIdPartition,

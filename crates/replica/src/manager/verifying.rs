@@ -14,7 +14,7 @@ use crate::partition::{LogExtent, Partition, ScrubError};
 use crate::scrub::pacer::Pacer;
 use crate::{Corruption, RepairStatus, ReplicaManager};
 
-/// A call opens no further segment after this time.
+/// A call of `verify` opens no further segment after this time.
 const CALL_DURATION: Duration = Duration::from_secs(1);
 const MAX_DIGESTS: i64 = 64;
 
@@ -23,18 +23,19 @@ const MAX_DIGESTS: i64 = 64;
 pub struct VerifyStep {
     pub at: TopicIdPartition,
     pub next_offset: Offset,
-    /// The batches that end in this range get digests. The scrub goes at least to its end.
+    /// The offset range to compare between replicas. Batches that end in it are added to the digests, and the
+    /// scrub continues at least to its end.
     pub compared: Range<Offset>,
     pub offsets_per_digest: i64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VerifyProblem {
-    /// Try again later.
+    /// The replica cannot be verified now. Try again later.
     Unavailable(String),
-    /// A repair is under way.
+    /// The replica is corrupt, and a repair is in progress.
     Corrupt(String),
-    /// An operator has to act.
+    /// The replica is corrupt, and cannot be repaired without an operator.
     Unrecoverable(String),
 }
 
@@ -48,14 +49,14 @@ pub struct Verified {
     pub rebuilt_files: usize,
     /// The end of the last gap, or of the last batch that compaction has changed.
     pub rewritten_offset: Offset,
-    /// Sums over the batches of equal parts of the compared range. Sums do not depend on where a
-    /// replica has rolled its segments, and those of several steps can be added.
+    /// One digest for each equal part of the compared range. A digest is a sum over batches, so it does not
+    /// depend on where a replica has rolled its segments, and the digests of several steps can be added.
     pub digests: Vec<i64>,
 }
 
 #[derive(Debug, Clone)]
 pub struct ScrubStatus {
-    /// `None` if scrubbing is disabled.
+    /// The interval between scrub passes, or `None` if scrubbing is disabled.
     pub interval: Option<Duration>,
     pub directories: Vec<DirectoryScrub>,
     pub read_bytes: u64,
@@ -165,8 +166,8 @@ impl From<ScrubError> for VerifyProblem {
     }
 }
 
-/// Reads the first piece in tiered storage from an offset on. Returns its end, or `Offset::MAX` if there
-/// is no such piece or the replica does not lead.
+/// Verifies the first object in tiered storage from `offset` on. Returns its end offset, or `Offset::MAX` if
+/// there is no such object or the replica is not the leader.
 fn verify_piece(
     replica: &Arc<Partition>,
     offset: Offset,
@@ -174,7 +175,8 @@ fn verify_piece(
     pace: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Offset, ScrubError> {
     let runtime = tokio::runtime::Handle::try_current().map_err(|_| ScrubError::Stopped)?;
-    // A task ends with the runtime, whereas a timer in `block_on` would panic at shutdown.
+    // Spawn a task, which is cancelled when the runtime shuts down. A timer polled directly in `block_on`
+    // would panic then.
     let replica = Arc::clone(replica);
     let task = runtime.spawn(async move { replica.examine_object(offset).await });
     match runtime.block_on(task).map_err(|_| ScrubError::Stopped)? {
@@ -197,7 +199,8 @@ impl Verified {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ScrubError> {
         loop {
-            // The local log start may advance faster than a throttled verification.
+            // Verify offsets below the local log start in tiered storage. This is checked before each
+            // segment, because the local log start may overtake a throttled verification.
             while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset.min(step.compared.end) {
                 self.next_offset = verify_piece(replica, self.next_offset, &mut self.read_bytes, pace)?
                     .min(self.extent.log_start_offset);
@@ -222,7 +225,7 @@ impl Verified {
             }
             next.rebuilt_files += usize::from(segment.has_new_index);
             next.next_offset = next.next_offset.max(segment.offsets.end);
-            // Retention may have deleted segments before they were read.
+            // Read the log's bounds again, because retention may have deleted segments before they were read.
             let extent = replica.extent().ok_or(ScrubError::Offline)?;
             next.extent = LogExtent { is_compacted: extent.is_compacted || next.extent.is_compacted, ..extent };
             *self = next;

@@ -18,7 +18,7 @@ const FLUSH_BYTES: usize = 32 << 20;
 const THROTTLED: Duration = Duration::from_millis(100);
 /// The pause while a complete copy waits for the controller to record its directory.
 const UNRECORDED: Duration = Duration::from_millis(20);
-/// The pause after a complete copy could not take over.
+/// The backoff after a failed attempt to replace the replica's log with its copy.
 const RETRY: Duration = Duration::from_millis(50);
 /// The pause while too many files are open.
 const OUT_OF_FILES: Duration = Duration::from_secs(1);
@@ -40,7 +40,8 @@ enum MoveStage {
     /// The copy may differ from the replica's log.
     Comparing,
     Copying,
-    /// The copy has nearly everything, and the controller knows its directory.
+    /// The copy has almost caught up and the controller has recorded its directory, so it can
+    /// replace the replica's log.
     TakingOver,
     /// The copy has become the replica's log. The old log is not deleted yet.
     TakenOver {
@@ -50,7 +51,7 @@ enum MoveStage {
 }
 
 pub(crate) enum MoveProgress {
-    /// When the next step is due.
+    /// The move continues, and its next step is due at this time.
     Next(MonotonicTime),
     Over,
 }
@@ -65,7 +66,7 @@ impl DirectoryMove {
         &self.copy
     }
 
-    /// Whether only the old files are left to be deleted.
+    /// Whether the copy has replaced the replica's log, so that only the old files remain to be deleted.
     pub fn has_taken_over(&self) -> bool {
         matches!(self.stage, MoveStage::TakenOver { .. })
     }
@@ -96,7 +97,7 @@ impl DirectoryMove {
         }
     }
 
-    /// Removes from the copy what the replica's log does not have.
+    /// Compares the copy with the replica's log, and truncates the copy where the two diverge.
     fn compare(&mut self) -> Result<Duration, CopyError> {
         let comparison = self.replica.compare_with(self.copy.log_end())?;
         if self.version.is_some_and(|earlier| comparison.version.was_compacted_since(earlier)) {
@@ -172,8 +173,8 @@ impl DirectoryMove {
         }
         let (at, target) = (self.copy.at, self.copy.directory().id);
         if moves.announced(at) != Some(target) {
-            // If the old directory is lost from now on, the next startup must notice that the copy is not the whole
-            // replica. The copy's flushed offset will show that a replica existed.
+            // Checkpoint the copy's flushed offset as evidence that the replica existed. If the old directory is lost
+            // later, the next startup then knows not to treat the copy as the complete replica.
             self.flush()?;
             self.copy.directory().queue_checkpoint(core);
             moves.announce(&self.copy);
@@ -188,8 +189,8 @@ impl DirectoryMove {
         Ok(UNRECORDED)
     }
 
-    /// Makes the copy the replica's log. The copy is flushed twice, so that the second flush is
-    /// short: acks for flushed records wait for that one.
+    /// Replaces the replica's log with the copy. Acks have to wait for the copy's final flush, so
+    /// an earlier flush syncs most of the data first.
     fn take_over(
         &mut self,
         moves: &Moves,
@@ -214,8 +215,8 @@ impl DirectoryMove {
         }
     }
 
-    /// Deletes the old log, once the new one would be found after a crash. Returns false if that
-    /// has to be tried again.
+    /// Syncs the new log's directory name, and then deletes the old log. Returns false if the
+    /// caller has to retry.
     fn finish(&self, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
         let to = self.replica.directory();
         match to.files.sync_names() {

@@ -36,7 +36,7 @@ struct MovesState {
     copies: Vec<Arc<Partition>>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,
-    /// The directory of each copy that is about to take over, as the controller was told.
+    /// The new log directory that was reported to the controller for each replica whose move is almost complete.
     announced: BTreeMap<TopicIdPartition, DirectoryId>,
     /// The directories chosen for replicas that are not on this broker yet.
     chosen: BTreeMap<TopicPartition, DirectoryId>,
@@ -85,7 +85,7 @@ impl Moves {
         self.state.lock().announced.insert(copy.at, copy.directory().id);
     }
 
-    /// Withdraws the announcement that a copy takes over. Returns whether there was one.
+    /// Forgets the new log directory that was announced for a replica. Returns whether one had been announced.
     fn retract(&self, at: TopicIdPartition) -> bool {
         self.state.lock().announced.remove(&at).is_some()
     }
@@ -124,7 +124,7 @@ impl Moves {
         }
     }
 
-    /// The move whose step is due, if there is one.
+    /// Removes and returns the move whose next step is most overdue, or `None` if no step is due.
     pub fn take_due(&self, now: MonotonicTime) -> Option<DirectoryMove> {
         let mut state = self.state.lock();
         let next = state.waiting.iter().enumerate().min_by_key(|(_, (due, _))| *due);
@@ -137,14 +137,15 @@ impl Moves {
         match taken.step(self, core, directories) {
             MoveProgress::Next(due) => {
                 self.state.lock().waiting.push((due, taken));
-                // Another thread may wait for a later step.
+                // Another thread may be sleeping until a time later than `due`, so wake it.
                 self.wake.notify_one();
             }
             MoveProgress::Over => {}
         }
     }
 
-    /// Discards the copy of a moving replica. Returns false if the copy has taken over, or its directory has failed.
+    /// Discards the copy of a moving replica. Returns false, and keeps the files, if the copy has
+    /// already replaced the replica's log or its directory has failed.
     pub fn remove_copy(&self, core: &Core, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
         let is_left = copy.end_copy();
         self.forget(copy);
@@ -153,7 +154,7 @@ impl Moves {
         }
         let Some(replica) = replica else { return is_left };
         replica.set_copied(false);
-        // The controller may have been told that the copy takes over.
+        // Report the replica's actual directory, because the controller may already have recorded that of the copy.
         let image = core.image();
         if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, core.me())) {
             core.link.report_replica_directory(replica.at, replica.directory().id, recorded);

@@ -1,5 +1,5 @@
-//! An append in its two steps, so that a caller can check the records' schemas in between, and wait
-//! for the registry or use another thread for that.
+//! Splits an append into validation and writing. Between the two steps, the caller can check the
+//! records' schemas, which may involve the schema registry or another thread.
 
 use std::sync::Arc;
 
@@ -40,7 +40,8 @@ impl Appender {
         self.settings.schema_validation
     }
 
-    /// Lets a caller skip a long check if the append would fail anyway.
+    /// Checks that the replica accepts writes now, so that a caller can skip expensive validation
+    /// if it does not.
     ///
     /// # Errors
     /// This broker does not lead, or too few replicas are in sync.
@@ -50,10 +51,11 @@ impl Appender {
     }
 
     /// Validates a client's records, and converts them if they have an old format or the topic has
-    /// another codec. A panic in `inspect` is contained.
+    /// another codec. A panic in `inspect` is caught.
     ///
     /// # Errors
-    /// [`AppendError::Invalid`], or before any work [`AppendError::DiskFull`].
+    /// [`AppendError::Invalid`] if the records are rejected, or [`AppendError::DiskFull`] if the
+    /// disk has no space for them.
     pub fn validate(
         &self,
         records: &Bytes,

@@ -13,7 +13,7 @@ use crate::disk::flush_queue::FlushUrgency;
 use crate::requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
 use crate::{Acks, AppendError, AppendOrigin, Appended};
 
-/// The epoch in which a leader may append, and how certain it is that no later epoch has begun.
+/// The leader epoch for an append, and how certain this broker is that it is still the leader.
 type Leadership = (LeaderEpoch, Certainty);
 
 impl Partition {
@@ -61,13 +61,13 @@ impl Partition {
         self.write(state, Acks::All, leadership, now, |log, epoch| log.append_marker(marker, epoch, now))
     }
 
-    /// Whether a producer's batch continues a transaction that is open here. If not, the result has a guard to pass to
-    /// the append, once the transaction's coordinator has confirmed that the partition belongs to the transaction.
+    /// Returns whether the producer has an open transaction in this log. If it has none, the result contains a guard.
+    /// The caller then verifies the transaction with its coordinator, and passes the guard to the append.
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
-        // A transaction from before an undelete may have ended while the topic was deleted. The batch
-        // then belongs to a later one, and has to wait for the deferred marker.
+        // In an undeleted topic, a transaction that looks open may have ended while the topic was deleted. The batch
+        // then belongs to a later transaction, and has to wait until the old transaction's marker is written.
         let is_inherited = |start| state.log.epoch_of(start) != Some(leader_epoch);
         let may_have_ended =
             state.log.transaction_start(id).is_some_and(is_inherited) && self.core.image().is_undeleted(self.at);
@@ -88,8 +88,8 @@ impl Partition {
         now: WallTime,
         append: impl FnOnce(&mut Log, LeaderEpoch) -> Result<AppendInfo, raftsman_log::AppendError>,
     ) -> Result<Appended, AppendError> {
-        // Acks for written records must not be sent before the records are written, so these
-        // appends cannot wait for a flush.
+        // The write to the file can be deferred until the next flush only if the producer's ack
+        // waits for that flush too.
         let defers = acks == Acks::All && state.durability() == Durability::Flushed;
         state.log.defer_writes(defers);
         let write = self.directory().disk.begin_write(self.core.now());
@@ -119,7 +119,7 @@ impl Partition {
                     send_stream.on_append(key.subscription, info.appended_bytes);
                 }
             }
-            // A producer that waits for a commit waits for the flush.
+            // With acks=all the flush is urgent, because the producer's response may depend on it.
             let urgency = if acks == Acks::All { FlushUrgency::Urgent } else { FlushUrgency::Delayed };
             self.flush_in_time(state, now, urgency);
         }
@@ -130,8 +130,8 @@ impl Partition {
         use raftsman_log::AppendError as Log;
         let message = error.to_string();
         match error {
-            // A leader that may have been replaced returns a retriable error instead. A new leader may have the missing
-            // batches, and producers treat these errors as fatal.
+            // Producers treat these errors as fatal. If this leader may have been replaced, its
+            // producer state may be stale, so it returns a retriable error instead.
             Log::OutOfOrderSequence { .. }
             | Log::InvalidProducerEpoch { .. }
             | Log::OutsideOfTransaction { .. }
@@ -158,8 +158,8 @@ impl Partition {
         }
     }
 
-    /// The epoch in which records may be appended now, and how certain it is that no later epoch
-    /// has begun.
+    /// Checks that this replica accepts appends. Returns its leader epoch, and how certain it is
+    /// that it still leads.
     pub(super) fn writable_epoch(&self, state: &ReplicaState, acks: Acks) -> Result<Leadership, AppendError> {
         let Some((leader, certainty)) = self.serving(state) else { return Err(state.unavailable().into()) };
         if acks == Acks::All {
@@ -177,8 +177,8 @@ impl Partition {
 fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &Bytes) -> Result<(), AppendError> {
     let gap = || AppendError::OutOfOrderSequence("the log has no earlier batch of the producer".to_owned());
     match origin {
-        // Another broker may have led in between, and the coordinator's decision does not consider
-        // what it wrote.
+        // The coordinator's state is from another leader epoch, so it may lack records that another
+        // leader wrote since.
         AppendOrigin::Coordinator(known) if known != epoch => Err(AppendError::NotLeaderOrFollower),
         AppendOrigin::ClientAfterRejection if !log.knows_producer_of(records) => Err(gap()),
         AppendOrigin::Transaction(batch) => check_transaction(log, epoch, batch, records, gap),
@@ -208,7 +208,8 @@ fn check_transaction(
         TransactionStatus::Unknown(guard)
             if guard.leader_epoch == epoch && !log.may_have_ended(id, guard.asked_at, batch.bumps_epoch) =>
         {
-            // With an epoch for each transaction, the first batch has the first sequence number.
+            // If the producer bumps its epoch for each transaction, the first batch of an epoch
+            // must have sequence number 0.
             let is_gap = batch.bumps_epoch && header.base_sequence != 0 && log.is_first_of_epoch(&header);
             if is_gap { Err(gap()) } else { Ok(()) }
         }

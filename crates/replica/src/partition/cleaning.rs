@@ -8,8 +8,8 @@ use raftsman_types::{LeaderEpoch, Offset};
 use super::cleanup::ActiveCompaction;
 use super::{Availability, Partition, ReplicaState, Role};
 
-/// A compaction of one replica. Between its steps the log can be used and changed. After a crash
-/// the log is as it was or compacted, whatever step was under way.
+/// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
+/// crash in any step leaves either the original segments or their compacted replacement.
 pub(crate) struct CompactionRun {
     partition: Arc<Partition>,
     limits: CompactionLimits,
@@ -20,14 +20,14 @@ pub(crate) struct CompactionRun {
 enum CompactionStage {
     Chosen,
     Begun(Box<ActiveCompaction>),
-    /// The keys have been read, and every group compacted so far has replaced its segments.
+    /// The keys have been read, and all segment groups that were compacted so far have been swapped into the log.
     Swapped(Box<ActiveCompaction>),
-    /// A compacted group is written beside the log.
+    /// A group of segments has been compacted into new files, which are not part of the log yet.
     Written(Box<ActiveCompaction>, CleanedGroup),
-    /// From this step on, recovery after a crash uses the group instead of the segments that it
-    /// replaces.
+    /// The swap has been recorded on disk, so crash recovery uses the compacted files instead of
+    /// the original segments.
     Announced(Box<ActiveCompaction>, CleanedGroup),
-    /// The file names that announce the swap are synced.
+    /// The directory entries that record the pending swap have been synced.
     Synced(Box<ActiveCompaction>, CleanedGroup),
     Over,
 }
@@ -54,11 +54,11 @@ impl CompactionRun {
         &self.partition
     }
 
-    /// Takes the next step; returns false once there is none. The log is locked only to begin the
-    /// compaction, to announce a swap and to swap.
+    /// Runs the next step of the compaction, and returns whether more steps remain. The log is
+    /// locked only to begin the compaction, to announce a swap and to swap.
     ///
     /// # Errors
-    /// [`CompactionError`]: the compaction is over, and the reason is logged if it matters.
+    /// Any [`CompactionError`] ends the compaction. Unexpected errors have already been logged.
     pub fn step(&mut self, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
         let stage = std::mem::replace(&mut self.stage, CompactionStage::Over);
         self.stage =
@@ -107,7 +107,7 @@ impl CompactionRun {
 }
 
 impl Partition {
-    /// How dirty the log is, from 0 to 1, if it should be compacted now.
+    /// Returns the log's dirty ratio, from 0 to 1, or `None` if no compaction is due.
     pub fn compaction_due(&self) -> Option<f64> {
         if !self.settings.read().log.compact || self.core.findings.has_any(self.at) {
             return None;
@@ -134,9 +134,9 @@ impl Partition {
         cleanup.begin_compaction(limits).map_err(|error| self.handle_log_error(error))
     }
 
-    /// Where a subscribing follower's last epoch ends in this log. `None` makes the follower start
-    /// again at the log start. It is also returned if compaction may have removed something that
-    /// the follower needs.
+    /// Returns where a subscribing follower's last epoch ends in this log. Returns `None` if the
+    /// follower has to start again at the log start offset, for example because compaction may have
+    /// removed records that it needs.
     pub(super) fn epoch_end_for(
         &self,
         state: &ReplicaState,
@@ -199,8 +199,8 @@ impl Partition {
         );
     }
 
-    /// Logs why a compaction ended early, if it matters, and takes the directory offline if its disk failed. Otherwise
-    /// the log is still usable.
+    /// Handles the error that ended a compaction. A disk failure takes the log directory offline.
+    /// After any other error the log remains usable.
     fn on_compaction_error(&self, error: &CompactionError) {
         match error {
             CompactionError::Corrupt { path, offset, .. } => {

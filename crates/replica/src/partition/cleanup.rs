@@ -10,7 +10,7 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use super::{Availability, Partition, ReplicaState};
 use crate::settings::TopicSettings;
 
-/// A locked replica whose settings are those of confirmed metadata.
+/// A locked replica that may delete data, because its settings match metadata that the controller recently confirmed.
 pub(super) struct Cleanup<'a> {
     state: &'a mut ReplicaState,
     policy: Arc<TopicSettings>,
@@ -76,7 +76,8 @@ impl Cleanup<'_> {
         Ok(begun.map(|pass| ActiveCompaction { pass: pass.keeping_deletions_from(replicated_offset), policy }))
     }
 
-    /// Returns false if the policy or the log has changed, which ends the compaction.
+    /// Records on disk that `group` is about to replace its original segments. Returns false if the
+    /// cleanup policy or the log has changed, which ends the compaction.
     pub fn announce_swap(self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<bool, LogError> {
         Ok(self.allows(compaction) && self.state.log.announce_swap(group)?)
     }

@@ -20,13 +20,13 @@ use crate::incidents::Incident;
 /// epoch.
 const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
-/// The capacity of `KnownBatches`. Followers may wait for different ones at the same time.
+/// The capacity of `KnownBatches`. Several followers may each need a different batch at the same time.
 const MAX_KNOWN: usize = 8;
 
-/// The log's generation, its number of truncations, and the offset after the record that was asked for.
+/// The cache key of a batch lookup: the log's generation, its truncation count, and the offset after the wanted record.
 type BatchKey = (u64, u64, Offset);
 
-/// The batches that were looked up last, so that an idle log is not read at each change of leader.
+/// A cache of recent batch lookups, so that an idle log is not read from disk at every leader change.
 #[derive(Default)]
 pub(super) struct KnownBatches {
     known: Vec<(BatchKey, Option<BatchIdentity>)>,
@@ -38,8 +38,8 @@ impl ReplicaState {
         (self.log.generation(), self.cuts, end)
     }
 
-    /// The result of [`Partition::batch_before`] if it is known without reading the log; otherwise
-    /// the key to store it under.
+    /// Returns the result of [`Partition::batch_before`] if it is known without reading the log. On
+    /// a cache miss, returns the cache key as the error.
     fn known_batch(&self, end: Offset) -> Result<Option<BatchIdentity>, BatchKey> {
         if end <= self.log.log_start_offset() || end > self.log.log_end_offset() {
             return Ok(None);
@@ -50,8 +50,8 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// Asks the controller for a leader epoch above those in the log. The replica leads or follows
-    /// when the metadata has one.
+    /// Asks the controller for a leader epoch above all epochs in the log. The replica stays idle
+    /// until the metadata has such an epoch.
     pub(super) fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState) {
         let log_epoch = state.latest_epoch();
         let epoch = state.leader_epoch;
@@ -76,8 +76,8 @@ impl Partition {
         false
     }
 
-    /// Looks the last batch up while it is in memory. If the log then stays idle, a change of leader
-    /// does not have to wait for the disk.
+    /// Caches the identity of the log's last batch while that batch is still in memory. If the log
+    /// then stays idle, a leader change does not have to read it from disk.
     pub(super) fn remember_last_batch(&self, state: &mut ReplicaState) {
         if !matches!(&state.role, Role::Leader(leader) if leader.subscribers.is_empty()) {
             // A batch that is not in memory is read when it is needed.
@@ -111,9 +111,9 @@ impl Partition {
         state.batches.is_loading = false;
     }
 
-    /// Like `epoch_end_for`, but also compares the follower's last batch. If the epochs agree and
-    /// that batch differs, its epoch had two leaders, so the logs can agree only up to the epoch
-    /// before it.
+    /// Like `epoch_end_for`, but also compares the follower's last batch with this log. If the
+    /// batches differ although their epochs match, two leaders have used that epoch, so the end of
+    /// the previous epoch is returned.
     pub(super) fn common_epoch_end(
         &self,
         state: &mut ReplicaState,
@@ -121,8 +121,8 @@ impl Partition {
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.epoch_end_for(state, request)?;
-        // A subscription of another leader epoch is rejected anyway, and the follower's log may have been truncated
-        // since.
+        // Batches are compared only for a subscription in the current leader epoch. Any other
+        // subscription is rejected anyway, and its last batch may have been truncated since.
         let agrees =
             request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
         if agrees
@@ -135,8 +135,8 @@ impl Partition {
         Some((epoch, end))
     }
 
-    /// The batch with the record before `end`. `None` if it is deleted, changed by compaction, or
-    /// cannot be read, which is logged.
+    /// Returns the identity of the batch that contains offset `end - 1`. Returns `None` if the
+    /// batch was deleted, was rewritten by compaction, or cannot be read. A read error is logged.
     pub(super) fn batch_before(&self, state: &mut ReplicaState, end: Offset) -> Option<BatchIdentity> {
         state.known_batch(end).unwrap_or_else(|_| {
             let read = state.log.read(end - 1, 1, state.log.log_end_offset(), true);

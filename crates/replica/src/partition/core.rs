@@ -28,7 +28,7 @@ pub(crate) type Directory = directory::Directory<Core>;
 pub(crate) type FetchStream = fetch_stream::FetchStream<Core>;
 pub(crate) type SendStream = send_stream::SendStream<Core>;
 
-/// What all replicas of a broker share. It owns no partitions.
+/// The state that all replicas of a broker share. It owns no partitions.
 pub(crate) struct Core {
     pub config: ReplicaConfig,
     pub link: Arc<dyn ControllerLink>,
@@ -46,7 +46,7 @@ pub(crate) struct Core {
     pub object_findings: Findings,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
-    /// The metadata image that was applied last; empty until the first is current.
+    /// The last applied metadata image. It is empty until an image with this broker's registration has arrived.
     image: RwLock<Arc<MetadataImage>>,
     /// The same image as `image`, or `None` once this broker's registration in that image has been replaced.
     current: RwLock<Option<Arc<CurrentImage>>>,
@@ -89,8 +89,8 @@ impl Core {
         self.clock.monotonic()
     }
 
-    /// This node's time, or that of the majority of nodes if the two are far apart, because other nodes expire records
-    /// by the timestamps from this clock.
+    /// Returns this node's wall-clock time, or the time of the majority of nodes if this node's clock is far off. Other
+    /// nodes expire records by these timestamps, so a wrong local clock must not be used.
     pub fn wall_time(&self) -> WallTime {
         let own = self.clock.wall();
         self.config.deletion_guard.as_ref().map_or(own, |guard| guard.trusted_time(own))
@@ -155,7 +155,8 @@ impl Core {
         !is_behind
     }
 
-    /// Counts a partition that something happened to. `example` names it, with any details.
+    /// Records an incident of one partition for an aggregated log line. `example` returns the
+    /// partition's name and any details.
     pub fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
         self.count_incident(None, incident, example);
     }
@@ -267,7 +268,7 @@ pub(crate) struct HousekeepingQueue {
 
 #[derive(Default)]
 pub(crate) struct HousekeepingWork {
-    /// Leaders that have to act when time passes.
+    /// The replicas, mostly leaders, whose `tick` has to be called.
     pub leaders: Vec<Arc<Partition>>,
     /// Streams whose followers do not know the current high watermark, or wait for a quota.
     pub send_streams: Vec<Arc<SendStream>>,

@@ -28,8 +28,8 @@ impl ReplicaDirectory {
         }
     }
 
-    /// Records that the replica is now in `directories[index]`. Every call must pass the same list:
-    /// all of the broker's directories.
+    /// Records that the replica is now in `directories[index]`. `directories` must always be the
+    /// broker's complete list of log directories.
     pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
         self.get().replicas.fetch_sub(1, Ordering::Relaxed);
         directories[index].replicas.fetch_add(1, Ordering::Relaxed);

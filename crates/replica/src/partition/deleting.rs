@@ -20,8 +20,8 @@ impl Partition {
     pub fn delete_records(self: &Arc<Self>, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
         let state = self.state.lock();
         let leader_epoch = match &state.role {
-            // Deleted records stay deleted, even if another broker leads by now. So only a leader
-            // that is certain may delete.
+            // A deletion cannot be undone if this broker turns out to be a stale leader, so it
+            // requires recent contact with the controller.
             Role::Leader(leader) if self.core.contact.is_live(self.core.now()) => leader.machine.leader_epoch(),
             _ => return Err(state.unavailable().into()),
         };
@@ -84,7 +84,8 @@ impl Partition {
         }
     }
 
-    /// Deletes a few segments, and then passes the lock to a thread that waits for it.
+    /// Deletes a few segments that exceed the retention limits. Then releases the replica's lock
+    /// fairly, so that a waiting thread gets it before the next step.
     fn retention_step(self: &Arc<Self>) -> DeletedSegments {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
@@ -106,7 +107,7 @@ impl Partition {
         deleted.ok().flatten().unwrap_or_default()
     }
 
-    /// Deletes the segments that stayed when the log start moved far, a few at a time.
+    /// Deletes the remaining segments below the log start offset, a few at a time.
     pub(super) fn delete_segments_below_start(self: &Arc<Self>) {
         loop {
             let mut state = self.state.lock_for_visit();
@@ -122,8 +123,8 @@ impl Partition {
         }
     }
 
-    /// Waits until the low watermark reaches an offset. Returns the low watermark if it already
-    /// has.
+    /// Returns the low watermark if it has reached `deleted.before`. Otherwise the inner `Err`
+    /// holds a receiver that completes when it does.
     pub fn wait_for_deletion(
         &self,
         deleted: RecordsDeleted,
@@ -191,14 +192,15 @@ impl Partition {
     }
 
     /// Whether the log start offset can be checkpointed without the other offsets. A log that was
-    /// created or truncated since the last full checkpoint ignores the files until the next one.
+    /// created or truncated ignores the checkpoint files until the next full checkpoint.
     fn is_start_independent(&self, state: &ReplicaState) -> bool {
         state.availability == Availability::Online
             && !self.is_future()
             && state.log.accepts_checkpointed_start(state.log.log_start_offset())
     }
 
-    /// The log start offset and the log's generation, unless the replica needs a full checkpoint.
+    /// Returns the log start offset to checkpoint and the log's generation, or `None` if the
+    /// replica needs a full checkpoint.
     pub fn start_to_checkpoint(&self, directory: &Arc<Directory>) -> Option<(Offset, u64)> {
         let state = self.state.lock_for_visit();
         (self.is_start_independent(&state) && Arc::ptr_eq(self.directory(), directory))
@@ -239,8 +241,8 @@ impl Partition {
         Some(state.log_start_event())
     }
 
-    /// The log was truncated or restarted, so the log start in the checkpoint file may no longer
-    /// apply.
+    /// Resets the durable log start offset if a truncation or reset of the log has invalidated its
+    /// checkpoint. Returns the event that reports the log start to the follower's state machine.
     pub(super) fn recheck_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) -> FollowerEvent {
         if !state.log.accepts_checkpointed_start(state.durable_log_start) {
             state.durable_log_start = 0;

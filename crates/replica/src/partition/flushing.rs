@@ -1,4 +1,4 @@
-//! Group commits and checkpoints, as far as they concern one replica.
+//! One replica's part in group commits and checkpoints.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -18,9 +18,9 @@ use crate::wakes::wake_soon;
 pub(crate) struct LogIsOffline;
 
 impl Partition {
-    /// Called periodically. Closes the files of a log that was not written to since the last call.
-    /// Flushes any other log soon, whatever its durability, so that recovery after a crash has
-    /// little to check.
+    /// Runs periodic maintenance. If the log was idle since the last call, its files are closed.
+    /// Otherwise a flush is queued, regardless of the durability setting, so that crash recovery
+    /// has little to check.
     pub fn flush_or_release(self: &Arc<Self>) {
         self.delete_segments_below_start();
         self.remove_deleted_files();
@@ -97,7 +97,8 @@ impl Partition {
         }
     }
 
-    /// Begins a flush after which the log does not need the journal of `directory`. `None` if no such flush is needed.
+    /// Begins a flush of the log's own files, after which the log no longer depends on the journal
+    /// of `directory`. Returns `None` if there is nothing to flush.
     pub fn begin_sync(&self, directory: &Arc<Directory>) -> Result<Option<FlushTicket>, LogIsOffline> {
         let mut state = self.state.lock();
         Ok(if self.is_open_in(&state, directory)? { state.log.begin_flush() } else { None })
@@ -161,7 +162,7 @@ impl Partition {
             // lost.
             self.core.housekeeping.first_flush(Arc::clone(directory));
         }
-        // A ticket from before a truncation flushes nothing, so records may still wait for a flush.
+        // A flush that began before a truncation does not advance the flushed offset, so another flush may be needed.
         let left = flushed_offset < state.log.log_end_offset() && state.wants_flush(self.core.wall_time());
         let view = state.pending_view.take();
         drop(state);
@@ -185,8 +186,8 @@ impl Partition {
         }
     }
 
-    /// After a write: queues a flush if one is needed now, or a check for later if `flush.ms` is
-    /// set.
+    /// Schedules the flush for a write. Queues the flush if it is needed now, or else a later check
+    /// if `flush.ms` is set.
     pub(super) fn flush_in_time(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,

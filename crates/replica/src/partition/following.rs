@@ -71,8 +71,8 @@ impl Partition {
         self.queue_flush();
     }
 
-    /// Steps the follower after its stream was opened or broke, or with a tick. Returns whether the
-    /// follower needs further ticks.
+    /// Passes a connect, disconnect or tick event to the follower's state machine. Returns whether
+    /// the follower needs further ticks.
     pub fn on_stream_event(self: &Arc<Self>, stream: &Arc<FetchStream>, event: FollowerEvent) -> bool {
         let mut state = self.state.lock();
         if state.follows_over(stream) {
@@ -99,7 +99,7 @@ impl Partition {
         self.step_follower(&mut state, event, Some(data.records));
         let waits = matches!(&state.role, Role::Follower(follower) if follower.machine.waits());
         let now = self.core.wall_time();
-        // The follower does not know whether a producer waits for this ack.
+        // The flush is always urgent, because a follower cannot tell whether a producer is waiting for its ack.
         self.flush_in_time(state, now, FlushUrgency::Urgent);
         waits
     }
@@ -134,13 +134,13 @@ impl Partition {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // An unknown message from a newer version of the leader. It cannot be the response to anything
-            // that this version asked.
+            // Ignore an unknown message from a leader of a newer version. It cannot be a response
+            // to this version's requests.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
         let waits = matches!(&state.role, Role::Follower(follower) if follower.machine.waits());
-        // A flush may have been for records that were truncated meanwhile.
+        // A truncation may have invalidated a flush in progress, so check whether another flush is needed.
         let unflushed = state.log.flushed_offset() < state.log.log_end_offset();
         let flush = unflushed && state.wants_flush(self.core.wall_time());
         drop(state);
@@ -170,7 +170,8 @@ impl Partition {
             for effect in effects.drain(..) {
                 match effect {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
-                        // The leader treats the records reported here as written.
+                        // Write buffered records first: the leader treats everything below the
+                        // reported log end as written.
                         if !self.write_out(state) {
                             // The disk is full or too many files are open, so the follower
                             // subscribes later.
@@ -186,7 +187,7 @@ impl Partition {
                         let records = payload.take().unwrap_or_default();
                         events.extend(self.append_from_leader(state, leader_epoch, records));
                     }
-                    // A truncation would block the stream, which also serves other directories.
+                    // Truncating on an unresponsive disk would block the stream, which also serves other directories.
                     FollowerEffect::Truncate { .. } | FollowerEffect::Restart { .. } if self.is_disk_unresponsive() => {
                         events.push(FollowerEvent::AppendRejected);
                     }
@@ -208,7 +209,7 @@ impl Partition {
                         events.extend(self.on_truncated(state, done));
                     }
                     FollowerEffect::Ack { subscription, written_offset, flushed_offset, log_start_offset } => {
-                        // Records that wait for a flush in memory are lost with this process.
+                        // Do not ack buffered records as written, because a crash of this process would lose them.
                         let written_offset = written_offset.min(state.log.written_offset());
                         stream.ack(pb::Ack { subscription, written_offset, flushed_offset, log_start_offset });
                     }
@@ -236,7 +237,8 @@ impl Partition {
             && self.is_replaceable()
     }
 
-    /// Whether another broker leads, and the metadata does not rely on this replica.
+    /// Whether this replica can be replaced with an empty one: another broker leads, and this one
+    /// is in neither the ISR nor the ELR.
     pub fn is_replaceable(&self) -> bool {
         let image = self.core.image();
         image
@@ -269,8 +271,8 @@ impl Partition {
     }
 
     fn check_disk(&self) -> FollowerEvent {
-        // Requires as much space as a client's write. With less, the next record would fill the
-        // disk again.
+        // Resume only when there is enough space for client writes. With less, the next record
+        // would fill the disk again.
         let has_space = self.directory().has_space(1, true);
         if has_space { FollowerEvent::DiskHasSpace } else { FollowerEvent::DiskFull }
     }
@@ -318,8 +320,8 @@ impl Partition {
                     }
                 };
                 let begun_anew = state.log.generation() != generation;
-                // The log was restarted as above, but the batch was not written. Until it is, the
-                // log is empty and ends where the batch begins.
+                // The append may have reset the log before the write failed. The log is then empty,
+                // and ends at the batch's base offset.
                 let moved = begun_anew.then(|| self.recheck_durable_log_start(state));
                 state.high_watermark = state.high_watermark.min(state.log.log_end_offset());
                 [put_off].into_iter().chain(moved).collect()
@@ -376,8 +378,8 @@ impl ReplicaState {
     }
 }
 
-/// Checks that the leader sent whole batches of no later leader epoch. The log itself verifies
-/// their checksums.
+/// Checks that `records` consists of whole batches whose epochs are at most `leader_epoch`. The log
+/// verifies the checksums later.
 fn check(records: &Bytes, leader_epoch: LeaderEpoch) -> Result<(), String> {
     for batch in split_batches(records.clone(), false) {
         let batch = batch.map_err(|e| e.to_string())?;

@@ -24,7 +24,7 @@ pub struct ReplicaDescription {
 /// The state of a replica, for checking invariants.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaInspection {
-    /// Set if the replica leads.
+    /// The leader's state, or `None` if the replica does not lead.
     pub leader: Option<LeaderInspection>,
     /// The leader that this replica follows, and the leader epoch.
     pub follows: Option<(BrokerId, LeaderEpoch)>,
@@ -51,8 +51,8 @@ pub struct LeaderInspection {
     pub leader_epoch: LeaderEpoch,
     /// The ISR that the controller committed last.
     pub committed_isr: Vec<BrokerId>,
-    /// The ISR that the high watermark depends on: the committed one and a change that may have
-    /// been committed.
+    /// The replicas that the high watermark waits for: the committed ISR plus the members of a
+    /// pending ISR change.
     pub maximal_isr: Vec<BrokerId>,
     /// The partition epoch of the committed ISR.
     pub partition_epoch: PartitionEpoch,

@@ -14,8 +14,8 @@ use crate::partition::core::Core;
 /// The most changes in one request, so that they fit into one metadata entry.
 const MAX_BATCH: usize = 1000;
 
-/// ISR changes that wait to be sent to the controller. A change is sent immediately if no request is in
-/// flight, and is otherwise batched with others after the response.
+/// The queue of ISR changes for the controller. A change is sent immediately if no request is in
+/// flight. Otherwise it is batched into the next request.
 #[derive(Default)]
 pub(crate) struct IsrQueue {
     waiting: Mutex<BTreeMap<TopicIdPartition, (Arc<Partition>, IsrProposal)>>,
@@ -35,7 +35,7 @@ impl IsrQueue {
         self.waiting.lock().clear();
     }
 
-    /// The next request; `None` if no leader wants a change.
+    /// Takes the queued proposals for the next request, or returns `None` if the queue is empty.
     pub fn take(&self) -> Option<IsrBatch> {
         let mut waiting = self.waiting.lock();
         let keys: Vec<TopicIdPartition> = waiting.keys().take(MAX_BATCH).copied().collect();
@@ -44,7 +44,7 @@ impl IsrQueue {
     }
 }
 
-/// One request to the controller.
+/// The ISR proposals that are sent to the controller in one request.
 pub(crate) struct IsrBatch(Vec<(Arc<Partition>, IsrProposal)>);
 
 impl IsrBatch {

@@ -1,4 +1,4 @@
-//! Completes the files of a deleted replica, so that its topic can be undeleted.
+//! Flushes a deleted replica's records to its own files, so that its topic can be undeleted.
 
 use raftsman_log::dir::KeptPartition;
 use raftsman_log::{FlushTicket, LogError};
@@ -7,8 +7,8 @@ use raftsman_types::WallTime;
 use super::Partition;
 
 impl Partition {
-    /// Writes out what is only in memory or in the journal. Pass the ticket to
-    /// [`complete_close`](Partition::complete_close) after its sync.
+    /// Begins to flush the records that are only in memory or in the journal. Sync the returned
+    /// ticket, and then pass it to [`complete_close`](Partition::complete_close).
     pub fn begin_keeping(&self) -> Result<Option<FlushTicket>, LogError> {
         let mut state = self.state.lock();
         state.log.begin_close()?;

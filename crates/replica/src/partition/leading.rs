@@ -24,8 +24,8 @@ thread_local! {
 }
 
 impl Partition {
-    /// Starts to lead, or continues with changed metadata. Returns false if that has to be tried
-    /// again, for lack of disk space or file descriptors.
+    /// Makes this replica the leader, or updates the leader's metadata. Returns false if the caller
+    /// has to retry because disk space or file descriptors ran out.
     pub fn lead(self: &Arc<Self>, view: LeadershipView) -> bool {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || view.leader_epoch < state.leader_epoch {
@@ -41,7 +41,8 @@ impl Partition {
         state.leader_epoch = view.leader_epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() >= view.leader_epoch {
-            // Records of this epoch exist already, and other replicas may have more of them.
+            // The log already has this epoch or a later one, and other replicas may have more of its records, so the
+            // epoch cannot be reused.
             self.request_higher_epoch(&mut state);
         } else if let Err(error) = self.continue_remote_log(&mut state, view.recovering) {
             self.directory().log_failed(&self.core, &error);
@@ -77,13 +78,13 @@ impl Partition {
         self.follow_remote_start(state);
     }
 
-    /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.
+    /// Returns the problem on the follower's side, if any, that keeps it out of this leader's ISR.
     pub fn follower_trouble(&self, follower: BrokerId) -> Option<FollowerTrouble> {
         let Role::Leader(leader) = &self.state.lock().role else { return None };
         leader.machine.follower_trouble(follower, self.core.now())
     }
 
-    /// Waits for a commit; `None` if the record is committed already.
+    /// Returns a receiver that completes when `last_offset` is committed, or `None` if it is already committed.
     pub fn wait_for_commit(
         &self,
         leader_epoch: LeaderEpoch,
@@ -107,9 +108,9 @@ impl Partition {
         }
     }
 
-    /// Handles a follower's subscription. Only epochs decide whether it is accepted, not whether controllers
-    /// respond. Otherwise a leader without controllers would also lose its followers when their streams
-    /// break.
+    /// Handles a follower's subscription. The leader checks the epochs, but does not require
+    /// contact with a controller. Otherwise followers could not reconnect during a controller
+    /// outage.
     pub fn subscribe(
         self: &Arc<Self>,
         send_stream: &Arc<SendStream>,
@@ -120,8 +121,8 @@ impl Partition {
         let log_start_offset = state.log.log_start_offset();
         self.lose_earlier_streams(&mut state, request.key);
         let is_online = state.availability == Availability::Online;
-        // While the batch to compare with the follower's last batch is read from disk, the subscription is
-        // rejected, and the follower retries.
+        // The follower's last batch is compared with the leader's. If the leader's batch has to be
+        // loaded from disk first, the subscription is rejected and the follower retries.
         let is_ready = is_online
             && matches!(state.role, Role::Leader(_))
             && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));

@@ -18,13 +18,14 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// If the log is truncated during a lookup, the lookup starts again. After this many attempts it
-/// keeps the log locked.
+/// The maximum attempts at a timestamp lookup without the replica's lock. A concurrent truncation
+/// invalidates an attempt. After this many, the lookup runs under the lock.
 const MAX_LOOKUPS: usize = 3;
 
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
-/// Runs a search that decompresses batches. It only reads, so a panic ends only the request.
+/// Runs a search that decompresses batches, and converts a panic to an error. That is safe because
+/// the search changes nothing.
 fn search<T>(find: impl FnOnce() -> T) -> Result<T, FetchError> {
     contain("a search for a timestamp", find).map_err(|_| FetchError::Panicked)
 }
@@ -35,9 +36,9 @@ impl Partition {
         timestamp >= 0 || timestamp == MAX_TIMESTAMP
     }
 
-    /// Waits for the commit of records that were acknowledged with acks=1, so that a consumer that
-    /// now reads to the end finds them: the flush or the followers may take a moment longer. `None`
-    /// if all are committed, or if this broker cannot tell whether they will be.
+    /// Returns a receiver that completes when all records acknowledged with acks=1 are committed,
+    /// so that a consumer that then reads to the end sees them. Returns `None` if they are already
+    /// committed, or if this broker cannot tell whether they will be.
     pub fn wait_for_acked(self: &Arc<Self>) -> Option<oneshot::Receiver<CommitOutcome>> {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return None };
@@ -212,7 +213,7 @@ impl Partition {
         let high_watermark = state.high_watermark;
         let segments = state.log.segment_times().map_err(|error: ReadError| self.on_read_error(&error))?;
         let mut known: Vec<Offset> = segments.iter().map(|segment| segment.start).collect();
-        // The remote part counts as the beginning of the oldest segment.
+        // Records in object storage are reported as part of the oldest local segment.
         known[0] = known[0].min(state.start());
         if segments.last().is_some_and(|newest| !newest.is_empty) {
             known.push(state.log.log_end_offset());
@@ -244,7 +245,7 @@ impl Partition {
     }
 }
 
-/// Who asks for an offset, and the leader epoch that the client knows, if it checks that (KIP-320).
+/// The sender of a ListOffsets request, and the leader epoch that it expects, if any (KIP-320).
 #[derive(Clone, Copy)]
 struct OffsetQuery {
     reader: OffsetReader,
@@ -255,11 +256,11 @@ enum LookupStart {
     Lookup(TimestampLookup),
     /// No record has this timestamp or a later one.
     Nothing,
-    /// The index that is needed does not stay in memory, or the system cannot tell whether it does.
+    /// The required index could not be kept in memory, or the operating system cannot tell whether it is cached.
     TooCold,
 }
 
-/// The timestamp to search for.
+/// Returns the timestamp to search for, resolving `MAX_TIMESTAMP` to the log's largest timestamp.
 fn lookup_timestamp(state: &ReplicaState, timestamp: i64) -> Option<i64> {
     if timestamp == MAX_TIMESTAMP { state.log.largest_timestamp() } else { Some(timestamp) }
 }

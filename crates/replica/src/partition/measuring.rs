@@ -5,7 +5,7 @@ use super::{Availability, Partition, Role};
 use crate::disk::MAX_COLD_READS;
 use crate::metrics::ReplicaMeasures;
 
-/// The committed records from a position on.
+/// The committed records that a consumer at some offset has not read yet.
 pub(crate) struct RecordsAhead {
     pub records: Offset,
     /// The offset of the first of these records that still exists.
@@ -32,8 +32,8 @@ impl Partition {
         })
     }
 
-    /// What a consumer at this offset has not read yet, as far as this replica knows. `None` if the replica
-    /// neither leads nor follows.
+    /// Returns the lag of a consumer at `offset`, based on this replica's high watermark. Returns
+    /// `None` if the replica neither leads nor follows.
     pub fn ahead_of(&self, offset: Offset) -> Option<RecordsAhead> {
         let state = self.state.lock();
         if matches!(state.role, Role::Idle) {
@@ -46,7 +46,7 @@ impl Partition {
         Some(RecordsAhead { records: end.saturating_sub(offset).max(0), first, time_ms })
     }
 
-    /// The time of any record, as in [`raftsman_log::Log::time_of_without_waiting`].
+    /// Returns the time of the record at `offset`: see [`raftsman_log::Log::time_of_without_waiting`].
     pub fn time_of(&self, offset: Offset) -> Result<Option<i64>, ColdRead> {
         let found = self.state.lock().log.time_of_without_waiting(offset);
         match found {
@@ -72,8 +72,8 @@ impl Partition {
         found.unwrap_or_else(|error| self.log_time_error(offset, &error))
     }
 
-    /// Only logs the error. A consumer that reads the record gets it too, and that read handles the
-    /// failure.
+    /// Logs a failed timestamp read and returns `None`. The failure is handled when a consumer's
+    /// fetch hits the same error.
     fn log_time_error(&self, offset: Offset, error: &ReadError) -> Option<i64> {
         tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
         None

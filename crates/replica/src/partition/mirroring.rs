@@ -25,8 +25,9 @@ impl Partition {
         Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, records: Vec::new() })
     }
 
-    /// A local transaction can include a mirror topic that has rejected its records. Its marker would
-    /// shift the offsets, and an error would keep the transaction open, so the marker is skipped.
+    /// Returns a placeholder result if a transaction marker must not be written to this mirror topic. A local
+    /// transaction can include a mirror topic that has rejected its records. Writing the marker would shift the
+    /// mirrored offsets, and returning an error would keep the transaction open.
     pub(super) fn skip_marker_in_mirror(
         &self,
         state: &ReplicaState,
@@ -75,7 +76,7 @@ impl Partition {
                 let state = self.lock_mirror(based_on, LinkState::follows)?;
                 let deleted =
                     RecordsDeleted { before: state.high_watermark.min(*offset), leader_epoch: based_on.leader_epoch };
-                // Without a deletion permit, the source's next response repeats the change.
+                // If deletion is not permitted now, skip the change. The source cluster's next response repeats it.
                 if self.core.deletion_permit().is_some() {
                     self.advance_start(state, deleted).map_err(|_| AppendError::Storage)?;
                 }
@@ -170,7 +171,7 @@ impl Partition {
         change: &dyn Fn(&mut Log) -> Result<(), LogError>,
     ) -> Result<(), AppendError> {
         self.leave_role(state, &AppendError::NotLeaderOrFollower);
-        // The epoch in the log keeps the replica from leading twice in that epoch.
+        // Record the epoch in the log, so that the replica cannot become leader again in the same epoch.
         let log = &mut state.log;
         let moved = change(log).and_then(|()| log.assign_epoch_start(epoch, log.log_end_offset()));
         state.cuts += 1;
@@ -213,10 +214,11 @@ impl Partition {
     }
 }
 
-/// Truncates committed records. If compaction may have removed older records because of them, the log
-/// is emptied, so that all of it is copied again.
+/// Truncates committed records. If compaction may have removed older records that the truncated
+/// ones superseded, the whole log is emptied instead, so that it is copied again.
 fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
-    // The active segment is never compacted. `compacted_upto` omits an interrupted compaction.
+    // Treat every closed segment of a compacted topic as compacted, because `compacted_upto` does
+    // not reflect an interrupted compaction.
     let may_be_compacted = |log: &Log, from: Offset| match log.config().compact {
         true => !log.spans_from(from).is_ok_and(|spans| spans.iter().all(|span| span.is_active)),
         false => log.compacted_upto() > log.log_start_offset(),

@@ -77,7 +77,8 @@ pub(crate) struct Partition {
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
-    /// Set by a read that finds a corrupt index and may hold the state's lock. `flush_or_release` rebuilds the index.
+    /// Whether a read has found a corrupt index, which `flush_or_release` then rebuilds. It is
+    /// atomic because the reader may already hold the lock on `state`.
     has_corrupt_index: AtomicBool,
     copier: CopierSlot,
 }
@@ -95,7 +96,7 @@ struct ReplicaState {
     deletions: CommitWaiters,
     /// The log start that would be restored after a crash.
     durable_log_start: Offset,
-    /// The log start in the checkpoint file, which a crash may not restore: see
+    /// The log start offset in the checkpoint file. Crash recovery may ignore it: see
     /// `accepts_checkpointed_start`.
     checkpointed_start: Offset,
     availability: Availability,
@@ -104,20 +105,20 @@ struct ReplicaState {
     /// How many times compacted segments, or a moved copy, replaced the log's segments.
     swaps: u64,
     compaction_guard: CompactionGuard,
-    /// The end of the records that producers were told are written, committed or not.
+    /// The offset after the last record that was acknowledged to a producer as written. It may not be committed yet.
     acked_end: Offset,
     /// New metadata that changes this leader's durability to `Written`. It is applied once all
     /// deferred records are written.
     pending_view: Option<Box<LeadershipView>>,
-    /// Set while the leader epoch is too low for this log to lead or follow in it.
+    /// The pending request for a higher leader epoch. Set while the metadata's epoch is too low for this log.
     epoch_request: Option<Box<IsrProposal>>,
     batches: KnownBatches,
     /// Set while this replica is copied to another log directory. Compaction waits then: it could remove the
     /// tombstone for a record that the copy already has.
     is_copied: bool,
-    /// Set while this follower leaves the ISR, to be replaced because it is corrupt.
+    /// Whether this corrupt follower has stopped replicating, so that it can leave the ISR and be replaced.
     is_withdrawn: bool,
-    /// Set while the future replica is about to replace this log.
+    /// Caps the reported flushed offset while the future replica is about to replace this log.
     held_flushes: Option<HeldFlushes>,
     remote: RemoteState,
 }
@@ -243,7 +244,7 @@ impl Partition {
         self.settings.read().fetch_settings
     }
 
-    /// The state for request handlers, health checks and tests.
+    /// Returns the replica's current role and offsets, for request handlers, health checks and tests.
     pub fn snapshot(&self) -> PartitionState {
         let state = self.state.lock();
         PartitionState {
@@ -276,8 +277,8 @@ impl Partition {
         self.leave_role(&mut self.state.lock(), &AppendError::NotLeaderOrFollower);
     }
 
-    /// Fails the waiting requests, so that clients look for another leader. Used while a write to
-    /// the directory is blocked, so it does not wait for the lock that the write may hold.
+    /// Fails the waiting requests, so that clients look for another leader. Called while a disk write is stuck. That
+    /// write may hold the replica's lock, so this function never waits for the lock.
     pub fn fail_waiters(&self) {
         self.commits.lock().fail(&AppendError::NotLeaderOrFollower);
         if let Some(mut state) = self.state.try_lock() {
@@ -316,11 +317,12 @@ impl Partition {
         Duration::from_millis(u64::try_from(self.settings.read().log.file_delete_delay_ms).unwrap_or(0))
     }
 
-    /// Begins to close the replica at shutdown. The returned ticket covers what remains to be synced,
-    /// together with other replicas. Pass it to [`complete_close`](Partition::complete_close) after that.
+    /// Begins to close the replica at shutdown. The caller syncs the returned ticket together with
+    /// those of other replicas, and then passes it to
+    /// [`complete_close`](Partition::complete_close).
     ///
     /// # Errors
-    /// If something could not be written.
+    /// An I/O error while writing the log's remaining data.
     pub fn begin_close(self: &Arc<Self>) -> Result<Option<FlushTicket>, LogError> {
         let mut state = self.state.lock();
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
@@ -342,16 +344,16 @@ impl Partition {
         Ok(())
     }
 
-    /// Prepares a follower to ack with this `durability`. With `Written`, no record may stay in
-    /// memory until the next flush. Records that cannot be written now are not acked.
+    /// Writes a follower's buffered records if `durability` is `Written`, because acks then no
+    /// longer wait for a flush. Records that cannot be written now are not acked.
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
             self.write_out(state);
         }
     }
 
-    /// Like [`prepare_acks`](Self::prepare_acks) for a leader, which acks everything in its log. If
-    /// some records cannot be written now, the durability stays `Flushed` until they are.
+    /// Writes a leader's buffered records if `view` has the durability `Written`, and returns the view to apply. If the
+    /// write fails, the returned view keeps `Flushed`, because a leader acks everything in its log.
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));
@@ -386,8 +388,8 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// Whether an ack or the topic's settings wait for a flush, or too many files are open because
-    /// of unflushed logs.
+    /// Whether the log should be flushed: acks depend on flushes, the topic's flush settings
+    /// require it, or unflushed logs keep too many files open.
     fn wants_flush(&mut self, now: WallTime) -> bool {
         self.durability() == Durability::Flushed || self.log.flush_is_due(now) || self.log.wants_files_flushed()
     }

@@ -15,19 +15,20 @@ use super::{Availability, Partition, ReplicaState};
 use crate::partition::core::Directory;
 use crate::settings::TopicSettings;
 
-/// The longest time that flushed records are not counted as flushed while a copy takes over.
+/// The maximum time for which a replica's reported flushed offset is frozen at the end of a move.
 const MAX_HOLD: Duration = Duration::from_millis(500);
 /// The most bytes that are copied while the replica is locked.
 const MAX_LAST_BYTES: usize = 4 << 20;
 
-/// Changes whenever records that a copy already has may have been removed from the log or replaced.
+/// The version of a moving replica's log. It changes whenever records that were already copied may
+/// have been removed or replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LogVersion {
     generation: u64,
     swaps: u64,
 }
 
-/// While a copy takes over, records count as flushed only below `upto`, at most until `until`.
+/// Caps a replica's reported flushed offset at `upto` while its copy replaces the log. The cap expires at `until`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct HeldFlushes {
     pub upto: Offset,
@@ -45,7 +46,7 @@ pub(crate) enum CopyRead {
     },
     /// The records have to be read from the disk first.
     Cold(ColdRead),
-    /// The two logs have to be compared again.
+    /// The replica's log has changed, so the copy has to be compared with it again.
     Changed,
 }
 
@@ -117,7 +118,7 @@ impl Partition {
         Ok(CopyComparison { logs, version: state.version(), log_start_offset: start, producers })
     }
 
-    /// The records from an offset on. Waits for the disk only if `may_wait`.
+    /// Reads records for the future replica, starting at `from`. Blocks on the disk only if `may_wait` is set.
     pub fn read_for_copy(
         &self,
         from: Offset,
@@ -154,8 +155,8 @@ impl Partition {
         }
     }
 
-    /// Stops counting further records as flushed. A copy that has flushed the records counted so far can then
-    /// take over immediately, however much is still appended. The hold ends after [`MAX_HOLD`].
+    /// Freezes the replica's reported flushed offset for at most [`MAX_HOLD`]. The copy then only
+    /// has to flush up to that offset before it replaces the log, even while appends continue.
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
@@ -171,7 +172,7 @@ impl Partition {
         }
     }
 
-    /// Ends the hold on flushes if its time is over.
+    /// Unfreezes the reported flushed offset if the hold from `hold_flushes` has expired.
     pub(super) fn check_held_flushes(self: &Arc<Self>, state: &mut ReplicaState) {
         let Some(held) = state.held_flushes else { return };
         if self.core.now() >= held.until {
@@ -182,9 +183,9 @@ impl Partition {
         }
     }
 
-    /// Replaces the log by its copy if the copy is complete: it has all records, has flushed those
-    /// that count as flushed, and its log start would survive a crash. Returns the directory of the
-    /// old log's files.
+    /// Replaces the log with its copy, and returns the path of the old log. Returns `None` unless
+    /// the copy has all records, has flushed up to the replica's reported flushed offset, and has a
+    /// durable log start offset.
     pub fn take_over(
         self: &Arc<Self>,
         copy: &Arc<Partition>,
@@ -213,8 +214,8 @@ impl Partition {
         let path = target.files.partition_path(&self.topic, self.at.partition);
         target.files.check_case(&path)?;
         next.log.take_over(&state.log, path)?;
-        // Until the copy's new name is durable, a crash brings the old log back. The old log may need its
-        // journal, which keeps its entries only as long as this lock is held.
+        // Until the copy's rename is durable, a crash restores the old log, which may need its
+        // journal entries. The journal keeps those entries only while the replica's lock is held.
         if next.log.flushed_offset() < position.flushed
             && let Err(error) = next.log.flush(self.core.wall_time())
         {
@@ -348,8 +349,8 @@ impl Partition {
         Ok(())
     }
 
-    /// Ends a copy. Returns false if it has taken over, or its directory has failed: then its files
-    /// must stay.
+    /// Closes a future replica. Returns false if it has already replaced the current replica or its
+    /// directory has failed. The caller must not delete the files in those cases.
     pub fn end_copy(&self) -> bool {
         let mut state = self.state.lock();
         let was_online = state.availability == Availability::Online;

@@ -73,8 +73,8 @@ impl Partition {
         outcome.map_err(|error| self.on_read_error(&error))
     }
 
-    /// Like [`fetch`](Partition::fetch), but never waits for the disk: it returns what is missing
-    /// in memory instead.
+    /// Like [`fetch`](Partition::fetch), but never waits for the disk. If data is not in memory,
+    /// returns the [`ColdRead`] that loads it.
     pub fn fetch_without_waiting(self: &Arc<Self>, read: FetchRead) -> Result<Result<Fetched, ColdRead>, FetchError> {
         let state = self.state.lock();
         let (fetched, source) = self.check_fetch(&state, &read)?;
@@ -117,7 +117,7 @@ impl Partition {
         self.fetch(read)
     }
 
-    /// Checks a fetch and fills in everything but the records.
+    /// Validates a fetch. Returns its result without the records, and where to read the records from.
     fn check_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         let leader = match self.serving_leader(state, read.current_leader_epoch) {
             Err(FetchError::NotLeaderOrFollower) if read.allows_follower => {
@@ -191,9 +191,9 @@ impl Partition {
         }
     }
 
-    /// Converts a failed read to the client's error. A failed read takes the directory offline, as a failed
-    /// write does, because the replica cannot be trusted. A corrupt batch says nothing about other batches,
-    /// so only its segment is repaired. Too many open files say nothing about the disk.
+    /// Handles a failed read, and returns the error for the client. An I/O error takes the log
+    /// directory offline, as it does for a write. A corrupt batch only schedules the repair of its
+    /// segment. Running out of file descriptors also leaves the directory online.
     pub(super) fn on_read_error(&self, error: &ReadError) -> FetchError {
         if let Some(base_offset) = error.corrupt_segment() {
             return self.on_corrupt_read(base_offset, error);

@@ -38,7 +38,7 @@ impl Partition {
         self.state.lock().log.incomplete_segments().next().is_some()
     }
 
-    /// See [`Log::begin_repair`].
+    /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].
     pub fn begin_repair(self: &Arc<Self>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
         let mut state = self.state.lock();
         if state.availability != Availability::Online {
@@ -52,12 +52,12 @@ impl Partition {
         Ok(begun)
     }
 
-    /// See [`Log::rebuild_indexes`]. `None` if the replica is closed or offline.
+    /// Rebuilds a segment's indexes with [`Log::rebuild_indexes`]. Returns `None` if the replica is closed or offline.
     pub fn rebuild_segment_indexes(self: &Arc<Self>, base_offset: Offset) -> Option<Result<(), ReadError>> {
         self.with_open_log(|log| log.rebuild_indexes(base_offset)).inspect(|_| self.queue_flush())
     }
 
-    /// See [`Log::swap_repaired`].
+    /// Replaces a corrupt segment with its repaired version: see [`Log::swap_repaired`].
     pub fn swap_repaired(
         self: &Arc<Self>,
         repair: &SegmentRepair,
@@ -74,7 +74,8 @@ impl Partition {
         Ok(true)
     }
 
-    /// Batches for another replica's repair. Corruption that this finds is reported.
+    /// Reads batches that another replica needs for a repair. If the read finds corruption, a local
+    /// repair is scheduled.
     pub fn read_range(&self, wanted: Range<Offset>, max_bytes: usize) -> Result<Option<CopiedRange>, FetchError> {
         let read = self.with_open_log(|log| log.read_range(wanted, max_bytes)).ok_or(FetchError::Storage)?;
         read.map_err(|error| self.on_read_error(&error))
@@ -103,8 +104,8 @@ impl Partition {
         self.state.lock().is_withdrawn = false;
     }
 
-    /// Keeps the records from an offset on in quarantine. Call it before committed records are
-    /// truncated.
+    /// Copies the records at and after `from` to the quarantine directory. Call it before
+    /// truncating committed records.
     pub(super) fn quarantine_tail(&self, state: &mut ReplicaState, from: Offset) -> Result<(), LogError> {
         if from.max(state.log.log_start_offset()) >= state.log.log_end_offset() {
             return Ok(());

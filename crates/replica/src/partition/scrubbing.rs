@@ -1,5 +1,5 @@
-//! Scrubs one segment of a replica, and passes on what it finds: corrupt batches to the repair, and
-//! wrong indexes to their rebuild.
+//! Scrubs one segment of a replica. Corrupt batches are reported for repair, and incorrect indexes
+//! are rebuilt.
 
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub(crate) enum ScrubError {
         cause: String,
         next: Option<Offset>,
     },
-    /// The log has changed meanwhile, or disk space or file descriptors are lacking.
+    /// The scrub has to be retried, because the log changed during it, or disk space or file descriptors ran out.
     Retry(String),
     Offline,
     Stopped,
@@ -55,7 +55,7 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// `None` unless the replica is online.
+    /// Returns the log's offsets and size, or `None` if the replica is not online.
     pub fn extent(&self) -> Option<LogExtent> {
         let state = self.state.lock_for_visit();
         let log = &state.log;
@@ -117,7 +117,7 @@ impl Partition {
         self.rebuild(None, |state| state.log.restore_side_files())
     }
 
-    /// Schedules the rebuild of an index of aborted transactions. The replica may be locked.
+    /// Schedules the rebuild of an index of aborted transactions. The caller may hold the replica's lock.
     pub(super) fn report_corrupt_index(&self, error: &StorageError) {
         if !self.has_corrupt_index.swap(true, Ordering::AcqRel) {
             tracing::warn!(partition = %self.name(), "an index will be rebuilt: {error}");
@@ -127,7 +127,8 @@ impl Partition {
 
     pub(super) fn rebuild_corrupt_index(self: &Arc<Self>) {
         if self.has_corrupt_index.swap(false, Ordering::AcqRel) {
-            // A failure has been reported, and the next read of the index schedules another attempt.
+            // The error can be ignored: it is already reported, and the next read of the index
+            // schedules another rebuild.
             let _ = self.scrub_side_files();
         }
     }

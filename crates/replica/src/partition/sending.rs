@@ -1,4 +1,4 @@
-//! What replication streams ask of a replica.
+//! The replica operations that replication streams call.
 
 use std::sync::Arc;
 
@@ -131,7 +131,8 @@ impl Partition {
             // Acks depend on this follower, so it is not throttled.
             return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
         }
-        // With too few replicas in sync, produce requests are rejected until a follower has caught up.
+        // Catch-up traffic must not be delayed if too few replicas are in sync, because produce
+        // requests are then rejected.
         let can_wait = leader.machine.check_append().is_ok();
         if can_wait && !read.may_catch_up {
             return Err(SendDelay::WindowFull);
@@ -150,8 +151,8 @@ impl Partition {
     }
 }
 
-/// Limits the offset range of a read. A follower appends what it receives to one segment, which has 2³¹
-/// offsets. In a compacted log, a small read can cover more.
+/// Drops the batches that end 2³¹ or more offsets after `from`, except for the first batch. A follower appends each
+/// read to one segment, which cannot span more offsets. In a compacted log, even a small read can exceed that.
 fn limit_offset_range(read: &mut ReadData, from: Offset) {
     let limit = from.saturating_add(i32::MAX.into());
     if read.next_offset > limit {

@@ -13,9 +13,9 @@ use crate::{AppendError, FetchError};
 pub(crate) enum Certainty {
     /// No other broker leads.
     Sure,
-    /// No controller responds, but all followers that could replace this leader have confirmed it within a
-    /// session. Another broker may have become leader since, so errors that clients treat as final are not
-    /// sent.
+    /// No controller responds, but every follower that could become leader has confirmed within the
+    /// session timeout that it still follows. Another broker may have been elected since, so
+    /// clients get no fatal errors.
     Followed,
     /// Another broker may have been the leader for some time.
     Lost,
@@ -50,8 +50,8 @@ impl Partition {
         contact.is_live(now) || contact.may_wait(now, self.confirmation(leader))
     }
 
-    /// Returns an error that clients treat as final only if the leader is certain, otherwise one
-    /// that they retry.
+    /// Returns `error`, which clients do not retry, if this broker is certain that it still leads.
+    /// Otherwise returns the retriable `NotLeaderOrFollower`.
     pub(super) fn final_error(&self, leader: &LeaderRole, error: FetchError) -> FetchError {
         if self.certainty(leader) == Certainty::Sure { error } else { FetchError::NotLeaderOrFollower }
     }
@@ -62,8 +62,8 @@ impl Partition {
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
-    /// Whether this leader cannot reach the controllers and its followers have not confirmed yet that it led
-    /// at `since`. False for all other replicas: they serve or reject requests immediately.
+    /// Whether this leader has lost contact with the controllers, and still waits for its followers to confirm that it
+    /// was the leader at `since`. Any other replica serves or rejects requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };
@@ -71,9 +71,9 @@ impl Partition {
             && matches!(self.confirmation(leader), FollowerConfirmation::Since(probed) if probed < since)
     }
 
-    /// Fails waiting requests if this leader has lost both the controllers and its followers.
-    /// Another broker may lead by then. Producers would wait for their commit until the deadline,
-    /// and consumers would not look for the new leader.
+    /// Fails the waiting requests if this leader can reach neither the controllers nor its
+    /// followers, because another broker may lead by now. Otherwise producers would wait until
+    /// their deadline, and consumers would not look for the new leader.
     pub fn fail_waiters_if_isolated(&self) {
         let mut state = self.state.lock();
         if matches!(&state.role, Role::Leader(leader) if !self.may_wait(leader)) {

@@ -6,15 +6,15 @@ use raftsman_types::TopicId;
 
 use crate::ReplicaManager;
 
-/// The most key prefixes emptied in one call, so that the controller soon learns of the first ones.
+/// The maximum number of key prefixes emptied in one call, so that progress is reported to the controller early.
 const MAX_PREFIXES_PER_CALL: usize = 100;
 /// The most objects in one delete request, so that the request completes within its timeout.
 const MAX_OBJECTS_PER_DELETE: usize = 1000;
 
 impl ReplicaManager {
-    /// Empties abandoned key prefixes whose delay is over and that no backup needs, if this is the live
-    /// broker with the lowest id. Returns the topics whose key prefixes are empty now. A failure is logged
-    /// and ends the call.
+    /// Deletes the objects of permanently deleted topics once their delay has expired and no backup
+    /// needs them. Only the live broker with the lowest id does this. Returns the topics that have
+    /// no objects left. A failure is logged and ends the call.
     pub async fn empty_abandoned_prefixes(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
         let Some(image) = core.deletion_permit() else { return Vec::new() };

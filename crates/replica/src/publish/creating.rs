@@ -80,8 +80,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Creates the replicas for which there was no disk space or no file descriptor before, if
-    /// there is now.
+    /// Retries the creation of replicas that failed earlier for lack of disk space or file
+    /// descriptors.
     pub(crate) fn create_pending(&self) {
         if self.inner.pending_replicas.lock().is_empty() {
             return;
@@ -172,7 +172,7 @@ impl ReplicaManager {
         if self.inner.directories.len() == 1 {
             return online().next().cloned();
         }
-        // The controller gives a broker no new replicas if all its directories are cordoned.
+        // Use a cordoned directory only if all are cordoned. The controller assigns no new replicas to such a broker.
         let any_is_open = online().any(|d| !d.is_cordoned());
         let online = || online().filter(|d| !any_is_open || !d.is_cordoned());
         // Uses a full directory only if all are full.

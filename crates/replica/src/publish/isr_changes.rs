@@ -14,7 +14,8 @@ impl ReplicaManager {
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let core = &self.inner.core;
         let me = self.inner.core.me();
-        // A large change takes a broker out of ISRs in several entries, and changes its state last.
+        // The controller may remove a broker from many ISRs over several metadata entries, and change its state only in
+        // the last one. So the cause can arrive after the ISR changes that it explains.
         for broker in delta.brokers.iter().copied().filter(|broker| earlier.is_active(*broker)) {
             if let Some(cause) = cause_in_metadata(broker, earlier, image) {
                 core.incidents.explain_leaving(broker, cause);
@@ -48,7 +49,7 @@ impl ReplicaManager {
     }
 }
 
-/// Why a broker may be in no ISR, if the metadata shows a reason.
+/// Returns why a broker was removed from its ISRs, if the metadata shows a reason.
 fn cause_in_metadata(broker: BrokerId, earlier: &MetadataImage, image: &MetadataImage) -> Option<&'static str> {
     let state = |image: &MetadataImage| image.broker(broker).map(|registration| registration.state);
     Some(match (state(earlier), state(image)) {

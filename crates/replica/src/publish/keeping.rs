@@ -23,8 +23,8 @@ use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {
-    /// The replicas of deleted or undeleted topics that the metadata relies on and whose files are
-    /// gone, each with its partition's epoch. The controller has to learn of them.
+    /// Returns the replicas of deleted or undeleted topics whose files are missing although the metadata expects them
+    /// here. The caller reports them, with their partition epochs, to the controller.
     pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
         let mut lost = self.inner.absent.files_lost.lock();
         lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
@@ -54,8 +54,8 @@ impl ReplicaManager {
         (self.end(replicas.inspect(|at| self.inner.absent.forget(*at))), pins)
     }
 
-    /// Closes replicas and renames their directories, so that the topics can be undeleted. Replicas whose
-    /// files cannot be completed for lack of space or file descriptors are deleted.
+    /// Closes replicas and renames their directories, so that the topics can be undeleted. A replica is deleted instead
+    /// if it cannot be flushed for lack of disk space or file descriptors.
     pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let mut replicas = replicas.peekable();
         if replicas.peek().is_none() {
@@ -96,7 +96,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Opens the kept replicas among these partitions that the image assigns to this broker.
+    /// Reopens the replicas among `partitions` that were kept after their topic's deletion, if the
+    /// image assigns them to this broker again.
     pub(super) fn revive(&self, partitions: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
         let core = &self.inner.core;
         for directory in self.inner.directories.iter().filter(|d| !d.is_offline() && !d.kept.is_empty()) {
@@ -116,8 +117,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Removes a replica from the directory's kept replicas, if the image assigns it to this broker and its
-    /// path is free.
+    /// Takes a replica off the directory's list of replicas kept for undeletion. Returns `None`
+    /// unless the image assigns it to this broker and its original path is free.
     fn take_kept(
         &self,
         directory: &Arc<Directory>,

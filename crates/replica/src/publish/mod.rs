@@ -40,7 +40,8 @@ impl ReplicaManager {
         self.apply_if_current(&mut publishing, delta, image);
     }
 
-    /// `delta` leads from the last applied image to this one, and is computed if it is `None`.
+    /// Applies `image` if it has this broker's current registration. `delta` is the difference from
+    /// the last applied image, and is computed if it is `None`.
     fn apply_if_current(
         &self,
         publishing: &mut PublishState,
@@ -58,7 +59,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Ends the roles and policies that belong to an earlier registration.
+    /// Invalidates the image of this broker's previous registration, and makes all replicas stop leading and following.
     fn end_registration(&self) {
         if self.inner.core.invalidate_image() {
             self.inner.replicas().iter().for_each(|replica| replica.resign());
@@ -85,8 +86,8 @@ impl ReplicaManager {
         }
         self.reconfigure(delta, &before, image, &mut affected);
         self.inspect_disks_once(publishing, image);
-        // Creating thousands of replicas takes longer than a session. A replica that does not exist cannot be
-        // a stale leader, so the metadata is marked as applied before new replicas are created.
+        // Mark the metadata as applied before creating new replicas, because creating thousands takes longer than the
+        // session timeout. This is safe because a replica that does not exist cannot be a stale leader.
         let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
@@ -95,7 +96,7 @@ impl ReplicaManager {
         self.inner.awaited.update(delta, me);
     }
 
-    /// Takes the epoch of this broker's new registration. Roles taken under an earlier epoch end.
+    /// Sets the broker epoch after a new registration. Replicas give up the roles that they had under an earlier epoch.
     pub fn on_registered(&self, broker_epoch: BrokerEpoch) {
         self.take_broker_epoch(broker_epoch);
         self.inner.core.contact.on_registered();
@@ -218,8 +219,8 @@ pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<Lead
     Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
 }
 
-/// What an acknowledgement guarantees now. (The partition's own record keeps the weakest guarantee
-/// that ever applied, for restarts.)
+/// Returns the partition's durability under the current settings. The durability stored in the partition's metadata can
+/// differ: it is the weakest that ever applied, and is used after restarts.
 fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
     match image.durability_of(&topic.name, &state.replicas) {
         Durability::Written => raftsman_replication::Durability::Written,

@@ -31,8 +31,8 @@ impl ReplicaManager {
         moved.inspect_err(|error| directory.fail(core, error)).is_ok()
     }
 
-    /// Opens a corrupt replica whose end is lost, if an unclean election has made it the leader. Its
-    /// missing offsets are then repaired or skipped like any others.
+    /// Opens a corrupt replica that has lost the end of its log, if an unclean election has made it
+    /// the leader. The normal repair process then restores or skips the missing offsets.
     pub(super) fn open_elected(
         &self,
         name: &TopicPartition,
@@ -71,8 +71,8 @@ impl ReplicaManager {
         Some(partition)
     }
 
-    /// Replaces a withdrawn follower that has left the ISR, or lets it follow again. Returns whether
-    /// it was replaced. Blocks.
+    /// Replaces a corrupt follower that has stopped replicating with an empty replica, if it has left the ISR.
+    /// Otherwise the follower resumes. Returns whether it was replaced. Blocks on disk I/O.
     pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
         let publishing = self.inner.publishing.lock();
         let at = replica.at;

@@ -28,8 +28,8 @@ impl ReplicaManager {
         deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
     }
 
-    /// Deletes those of these replicas that the image assigns to other brokers only. Outdated
-    /// metadata only ends their roles, so that a reassignment can bring them back.
+    /// Deletes the given replicas if the image has reassigned them to other brokers. If the metadata is known to be
+    /// outdated, the replicas only become idle, so that a reassignment can bring them back.
     pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
@@ -55,8 +55,8 @@ impl ReplicaManager {
         self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
     }
 
-    /// Renames the replicas that were retained while the metadata was outdated. Any of them may be the
-    /// only copy, even if its partition has a leader: an unclean election can choose an empty one. Blocks.
+    /// Renames the reassigned replicas that were retained while the metadata was outdated. They are not deleted,
+    /// because each may be the only copy: an unclean election can choose an empty leader. Blocks on disk I/O.
     pub fn set_retained_aside(&self) {
         let publishing = self.inner.publishing.lock();
         let core = &self.inner.core;
@@ -73,12 +73,12 @@ impl ReplicaManager {
         self.inner.has_retained.store(false, Ordering::Relaxed);
     }
 
-    /// Describes evidence in the logs that this image is older than they are. Call it before the
-    /// first image is published.
+    /// Checks whether this broker's logs are newer than `image`, and if so returns a description of
+    /// the evidence. Call it before the first image is published.
     pub fn find_newer_log(&self, image: &MetadataImage) -> Option<String> {
         let stopped_in = self.inner.clean_shutdown_epoch;
         let me = self.inner.core.me();
-        // Kafka's broker epochs are not comparable with ours.
+        // Skip this check for metadata imported from Kafka, whose broker epochs are not comparable with ours.
         if image.origin.is_none() && image.broker_epoch(me).is_some_and(|epoch| stopped_in >= epoch) {
             return Some(format!("it last stopped in broker epoch {stopped_in}, which the metadata had not reached"));
         }
@@ -112,7 +112,8 @@ impl ReplicaManager {
         self.set_aside(strays, UNKNOWN_TOPIC)
     }
 
-    /// Renames the followers whose leaders have none of their records, and creates empty ones.
+    /// Replaces each follower whose leader has none of its records with an empty replica. The old
+    /// directory is renamed and kept.
     pub(crate) fn replace_diverged(&self) {
         let diverged = self.inner.core.housekeeping.take_diverged();
         if diverged.is_empty() {
@@ -135,7 +136,8 @@ impl ReplicaManager {
             && replica.is_replaceable()
     }
 
-    /// Whether the image assigns a replica to other brokers, but may be older than that replica.
+    /// Whether a local replica must be kept although the image assigns it to other brokers, because
+    /// the image may be older than the replica's data.
     fn may_be_last_copy(&self, at: TopicIdPartition, image: &CurrentImage) -> bool {
         let core = &self.inner.core;
         let Some(state) = image.partition(at) else { return false };
@@ -201,7 +203,7 @@ impl ReplicaManager {
 
 type Group<'a> = (&'a Arc<Directory>, Vec<PathBuf>);
 
-/// The paths of replicas, by log directory and by another key.
+/// Groups the replicas' paths by log directory and by the result of `key`.
 fn grouped<K: Ord>(
     replicas: &[Arc<Partition>],
     key: impl Fn(&Partition) -> K,

@@ -50,7 +50,7 @@ fn waiting(reason: &str) -> Obstacle {
 }
 
 impl Attempt<'_> {
-    /// Succeeds if the reported corruption is resolved. Returns the offsets that had to be skipped.
+    /// Runs the repair attempt. If the corruption is resolved, returns the offset ranges that had to be skipped.
     pub async fn run(&mut self) -> Result<Vec<Range<Offset>>, Obstacle> {
         let Some(target) = self.examine().await? else { return Ok(Vec::new()) };
         let sources = self.fetch(&target).await?;
@@ -85,7 +85,8 @@ impl Attempt<'_> {
         Ok(skipped)
     }
 
-    /// Reads the segment, unless an earlier attempt has. `None` if there is nothing to repair.
+    /// Scans the segment, or reuses an earlier attempt's scan. Returns the repair target, or `None`
+    /// if there is nothing to repair.
     async fn examine(&mut self) -> Result<Option<Target>, Obstacle> {
         let core = &self.manager.inner.core;
         let (at, offset) = self.key;
@@ -124,7 +125,8 @@ impl Attempt<'_> {
         Ok(Some(Target { partition, state, repair }))
     }
 
-    /// Takes a directory offline that keeps corrupting data, provided that another replica can lead.
+    /// Takes the log directory offline if it has reached the daily repair limit and another replica
+    /// is in sync. Returns whether it did.
     fn fail_worn_directory(&self, partition: &Partition, state: &PartitionImage) -> bool {
         let core = &self.manager.inner.core;
         let directory = partition.directory();
@@ -152,7 +154,8 @@ impl Attempt<'_> {
         for id in others {
             let mut peer = Peer::new(core, id);
             let mut wanted = target.repair.lock().missing();
-            // A hand-over, and the decision to copy the replica again, need only the peer's state.
+            // Even if no offsets are missing, request an empty range to learn whether the peer is intact. That decides
+            // whether to transfer the leadership or to copy the whole replica again.
             let may_succeed = state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over;
             let may_replace = state.leader == Some(id) && !target.repair.lock().restores_original();
             if wanted.is_empty() && (may_succeed || may_replace) {
@@ -191,7 +194,8 @@ impl Attempt<'_> {
         Ok(sources)
     }
 
-    /// Takes a source's batches for a range. Returns the rest of the range, if the source may have it.
+    /// Adds the batches that a peer or object storage returned for `range` to the repair. Returns
+    /// the remaining range to request from the same source, if any.
     async fn fill(
         &mut self,
         target: &Target,
@@ -222,7 +226,8 @@ impl Attempt<'_> {
         if !self.may_skip.as_ref().is_some_and(|allowed| allowed.start <= first.start && last.end <= allowed.end) {
             return Err(Obstacle::NoIntactCopy);
         }
-        // If the swap fails, no later attempt may skip records without a new request.
+        // Drop the saved repair, so that after a failed swap no later attempt skips records without
+        // a new operator request.
         self.repair = None;
         let partition = Arc::clone(&target.partition);
         let skip = move |repair: &mut SegmentRepair| {
@@ -295,7 +300,8 @@ impl Attempt<'_> {
     }
 }
 
-/// Reads a segment from the disk. `None` if its batches are intact or gone.
+/// Scans a segment on disk and returns the state for its repair, or `None` if the segment is intact
+/// or no longer exists.
 fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
     let Some(mut repair) = partition.begin_repair(base_offset)? else { return Ok(None) };
     if repair.scan()? {
@@ -307,7 +313,7 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
         let changed = std::io::Error::new(ErrorKind::NotFound, "the segment has changed");
         return Err(StorageError::new("examine", &partition.path(), changed).into());
     }
-    // A wrong index entry, or a corrupt page in memory, makes reads fail, too.
+    // The scan found no corruption, so the failed read may be due to a wrong index entry or a corrupt page in memory.
     match partition.rebuild_segment_indexes(base_offset) {
         Some(Err(ReadError::Corrupt { .. })) => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) => Err(error.into()),

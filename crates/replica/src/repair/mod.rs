@@ -31,11 +31,11 @@ const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SkipOutcome {
     pub skipped: Vec<Range<Offset>>,
-    /// Why corrupt records within the offsets are left, if any are.
+    /// The reason why some corrupt records in the requested range remain, if any do.
     pub obstacle: Option<String>,
 }
 
-/// Runs until the replicas are shut down or dropped.
+/// Repairs corrupt segments and objects until the replicas are shut down or dropped.
 pub(crate) async fn drive(core: Arc<Core>, inner: Weak<Replicas>) {
     tokio::select! {
         () = drive_segments(&core, &inner) => {}
@@ -119,7 +119,7 @@ impl ReplicaManager {
         })
     }
 
-    /// Returns the offsets that were skipped.
+    /// Makes one attempt to repair a segment, and returns the offset ranges that were skipped.
     async fn attempt_repair(&self, key: SegmentKey, may_skip: Option<Range<Offset>>) -> Vec<Range<Offset>> {
         let findings = &self.inner.core.findings;
         let mut repairs = findings.repairs.lock().await;

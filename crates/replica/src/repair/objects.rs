@@ -58,7 +58,8 @@ impl ReplicaManager {
         outcome
     }
 
-    /// Returns the offsets that were skipped, or why the object could not be examined.
+    /// Makes one attempt to repair the object at `offset`. Returns the offset ranges that were
+    /// skipped, or why the object could not be examined.
     async fn repair_object(
         &self,
         at: TopicIdPartition,
@@ -121,7 +122,7 @@ impl ReplicaManager {
         }
         let replaced = partition.replace_object(repair).await;
         if replaced.is_err() {
-            // Rebuilding an index can depend on the next piece, which this reports if it is corrupt.
+            // Rebuilding an index can depend on the next object, so check that object for corruption too.
             drop(partition.examine_object(repair.offsets().end).await);
         }
         replaced.map_err(|error| Obstacle::Waiting(error.to_string()))

@@ -17,7 +17,7 @@ use crate::partition::core::Core;
 use crate::publish::address_of;
 use crate::{FetchError, ReplicaManager};
 
-/// The size of a response, apart from its last batch.
+/// The maximum size of a `ReadRange` response. The last batch may exceed it.
 pub(super) const PAGE_BYTES: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout is long because the other broker may have to read a whole segment.
@@ -41,8 +41,10 @@ impl Peer<'_> {
         Peer { core, id, client: None }
     }
 
+    /// Requests the batches within `offsets` from the peer.
+    ///
     /// # Errors
-    /// Why the broker cannot tell whether it has these offsets.
+    /// The reason why the peer could not be reached or could not tell whether it has these offsets.
     pub async fn read(&mut self, at: TopicIdPartition, offsets: Range<Offset>) -> Result<RangeResponse, String> {
         let request = pb::ReadRangeRequest {
             broker_id: self.id.0,
@@ -96,7 +98,8 @@ impl ReplicaManager {
         Ok(pb::ReadRangeReply { start_offset: offsets.start, end_offset: offsets.end, records: batches, is_intact })
     }
 
-    /// Reads from the replica or, failing that, from what is valid in its files or in quarantine.
+    /// Reads batches for a repair from the open replica. If that yields none, salvages valid
+    /// batches from the replica's files or from quarantined files.
     pub(super) fn read_range(&self, at: TopicIdPartition, wanted: Range<Offset>) -> Result<RangeResponse, String> {
         let inner = &self.inner;
         let replica = inner.partitions.read().get(&at).cloned();

@@ -1,5 +1,5 @@
-//! What a corrupt replica asks of the controller: a leader transfers its leadership, and a follower whose log
-//! cannot take the leader's batches leaves the ISR to be copied again.
+//! The requests that a corrupt replica sends to the controller. A leader transfers its leadership. A follower that
+//! cannot be repaired in place leaves the ISR, and is then copied again from the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +30,7 @@ impl ReplicaManager {
         outcome.is_ok()
     }
 
-    /// Puts a follower into quarantine, and creates an empty one.
+    /// Quarantines a corrupt follower's files, and creates an empty replica that copies the log from the leader again.
     pub(super) async fn recopy(
         &self,
         partition: &Arc<Partition>,

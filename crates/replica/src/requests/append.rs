@@ -14,18 +14,17 @@ pub enum Acks {
     All,
 }
 
-/// Who appends. Clients may not write everything that the broker itself may.
+/// The source of an append. Clients are subject to more restrictions than the broker's own coordinators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppendOrigin {
     Client,
-    /// A produce request behind an earlier batch of the same producer that was rejected and will be sent
-    /// again: see [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log has the batch
-    /// before it.
+    /// A client's batch that was in flight behind a rejected batch of the same producer: see
+    /// [`RejectedBatches`](crate::RejectedBatches). It is appended only if the log has the
+    /// producer's preceding batch.
     ClientAfterRejection,
     /// A client whose batch is part of a transaction.
     Transaction(TransactionalBatch),
-    /// A coordinator on this broker, whose state is based on the log as it was when this epoch
-    /// began.
+    /// A coordinator on this broker that loaded its state in the given leader epoch.
     Coordinator(LeaderEpoch),
 }
 
@@ -33,7 +32,7 @@ pub enum AppendOrigin {
 pub struct Appended {
     /// The offset of the first record. For a duplicate batch, that of its first copy.
     pub base_offset: Offset,
-    /// The offset of the last record. Pass it to [`committed`](crate::ReplicaManager::await_commit).
+    /// The offset of the last record. Pass it to [`await_commit`](crate::ReplicaManager::await_commit).
     pub last_offset: Offset,
     /// The records' new timestamp if the topic uses `LogAppendTime`, in milliseconds since 1970;
     /// otherwise -1.
@@ -62,7 +61,7 @@ pub enum AppendError {
     /// The records were not committed before the deadline. They may still be.
     #[error("the records were not replicated in time; they may still be committed")]
     TimedOut,
-    /// The disk is full up to its reserve. Nothing was written.
+    /// Only the reserved disk space is left. Nothing was written.
     #[error("the disk of {directory} is full ({free_bytes} bytes free): nothing was written; retry when it has space")]
     DiskFull {
         directory: String,
@@ -90,7 +89,7 @@ pub enum AppendError {
     /// A newer instance of the producer has written.
     #[error("a newer instance of the producer has written: {0}")]
     InvalidProducerEpoch(String),
-    /// The transaction was ended after the batch was found to belong to it. Nothing was written.
+    /// The transaction ended between the batch's verification and its append. Nothing was written.
     #[error("the transaction ended while the batch was in flight")]
     TransactionEnded,
     /// The producer's state is not known here, and the batch does not start a sequence.

@@ -1,7 +1,7 @@
 use raftsman_records::RecordBatch;
 use raftsman_types::{LeaderEpoch, Offset};
 
-/// The leader's log of a mirror topic's partition, at one moment.
+/// A snapshot of the leader's log state for one partition of a mirror topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorLog {
     pub leader_epoch: LeaderEpoch,

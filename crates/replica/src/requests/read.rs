@@ -64,11 +64,11 @@ pub struct Fetched {
     /// The aborted transactions in these records, which a `read_committed` consumer leaves out
     /// (KIP-98). `None` for other consumers.
     pub aborted: Option<Vec<AbortedTransaction>>,
-    /// Set instead of records if the client's log has diverged: the last epoch that both logs have,
-    /// and its end offset in this one.
+    /// If the client's log has diverged, the last common epoch and its end offset in the leader's
+    /// log. No records are returned then.
     pub diverging: Option<(LeaderEpoch, Offset)>,
-    /// Set instead of records that are being loaded from object storage. The partition's readers are woken
-    /// when they have arrived.
+    /// Whether no records are returned because they are still being downloaded from object storage.
+    /// The partition's readers are woken when the download ends.
     pub is_pending: bool,
     /// Whether the records are from object storage. A remote read ends at a block boundary, so waiting would
     /// not return more bytes.
@@ -132,7 +132,7 @@ pub enum FetchError {
     Bucket,
     #[error("the request to object storage timed out")]
     BucketTimedOut,
-    /// The broker's log has the location of the panic.
+    /// The read panicked. The broker's log has the location of the panic.
     #[error("reading the records ended in a panic, which is a bug in Raftsman")]
     Panicked,
 }

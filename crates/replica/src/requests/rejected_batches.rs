@@ -6,8 +6,8 @@ use raftsman_types::{ErrorCode, ProducerEpoch};
 
 /// The most partitions remembered for one connection. Beyond that, the oldest rejection is forgotten.
 const MAX_PARTITIONS: usize = 1024;
-/// A batch that starts more than this many sequence numbers after a rejected batch was not in flight together
-/// with it. Clients keep up to five requests in flight.
+/// The maximum number of records assumed to be in flight for one producer and partition. A batch that is further ahead
+/// of a rejected batch is unrelated to it. Clients keep up to five requests in flight.
 const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 
 /// The batches of idempotent producers that were rejected on one connection with an error that clients retry.
@@ -23,7 +23,7 @@ const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 /// earlier one, or 0) shows that the client is retrying. So does a new producer epoch.
 #[derive(Debug, Default)]
 pub struct RejectedBatches {
-    /// Keyed by a hash of producer and partition. A collision only causes one unnecessary retry.
+    /// The last rejected batch for each hash of producer and partition. A collision only causes one unnecessary retry.
     rejections: HashMap<u64, RejectedBatch>,
     count: u64,
 }
@@ -39,8 +39,8 @@ struct RejectedBatch {
 }
 
 impl RejectedBatches {
-    /// The error of an earlier rejected batch, if this batch was in flight behind it. This batch may then be
-    /// appended only if the log has the batch before it.
+    /// Returns the error of an earlier rejected batch if `batch` was in flight behind it. `batch`
+    /// may then be appended only if the log has the producer's preceding batch.
     pub fn rejection_before(&mut self, partition: &impl Hash, batch: &BatchHeader) -> Option<ErrorCode> {
         if self.rejections.is_empty() || !batch.has_producer_id() {
             return None;
@@ -71,7 +71,7 @@ impl RejectedBatches {
             (Some(_), Some(before)) => before.error,
             (Some(_), None) => return,
         };
-        // Batches that waited for their commits may fail in any order.
+        // Keep the later sequence number, because batches that wait for their commits can fail in any order.
         let sequence = match before {
             Some(before) if !before.is_before(batch) && before.producer_epoch == batch.producer_epoch => {
                 before.sequence

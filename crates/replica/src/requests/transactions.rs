@@ -2,13 +2,14 @@
 
 use raftsman_types::{LeaderEpoch, Offset};
 
-/// What the append of a transactional batch needs to know, in addition to a plain client's batch.
+/// The additional parameters for appending a transactional batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalBatch {
     pub status: TransactionStatus,
     /// Whether the producer has a new epoch in each transaction (`transaction.version` 2).
     pub bumps_epoch: bool,
-    /// As [`AppendOrigin::ClientAfterRejection`](crate::AppendOrigin).
+    /// Whether the batch was in flight behind a rejected one: see
+    /// [`AppendOrigin::ClientAfterRejection`](crate::AppendOrigin).
     pub follows_rejection: bool,
 }
 
@@ -18,15 +19,16 @@ pub enum TransactionStatus {
     /// The log has an open transaction of the producer in this epoch, so the coordinator knows of
     /// the partition.
     Open,
-    /// Only the coordinator can tell. Ask it, then append with this guard.
+    /// The log has no known open transaction of the producer. Verify with the transaction
+    /// coordinator, then append with this guard.
     Unknown(TransactionGuard),
     /// Transaction verification is disabled.
     Unchecked,
 }
 
-/// The state of a log before the transaction's coordinator was asked. If a marker ends the transaction
-/// between the coordinator's response and the append, the append fails: no further marker would follow the
-/// batch.
+/// The log's position before a transaction was verified with its coordinator. The append fails if a
+/// marker has ended the transaction since then, because the batch would start a hanging
+/// transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionGuard {
     pub(crate) leader_epoch: LeaderEpoch,

@@ -59,7 +59,7 @@ impl CommitWaiters {
 /// The partitions that have changed since a reader last checked.
 #[derive(Default)]
 pub(crate) struct ChangedPartitions {
-    /// The partitions, by the numbers that the reader gave them.
+    /// The changed partitions, identified by numbers that the reader has assigned.
     partitions: Mutex<HashSet<u32>>,
     signal: Notify,
 }

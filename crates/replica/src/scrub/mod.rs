@@ -1,6 +1,6 @@
-//! The state that scrubbing shares between threads. `background::scrubber` makes the periodic
-//! passes, `manager::verifying` those that an operator asks for, and `partition::scrubbing` has the
-//! step that both take.
+//! The scrubber state that is shared between threads. `background::scrubber` runs the periodic
+//! passes, and `manager::verifying` runs the passes that an operator requests. Both use
+//! `partition::scrubbing`.
 
 pub(crate) mod pacer;
 pub(crate) mod schedule;

@@ -25,7 +25,7 @@ impl Pacer {
         self.bytes >= STEP_BYTES
     }
 
-    /// Calls `sleep` with the pause that the bytes since the last one require.
+    /// Calls `sleep` with the delay that keeps the reads since the last pause within `bytes_per_second`.
     pub fn pause<T>(&mut self, bytes_per_second: u64, sleep: impl FnOnce(Duration) -> T) -> T {
         let outcome = sleep(self.pause_after(self.since.elapsed(), bytes_per_second));
         *self = Pacer::new(self.yield_factor);

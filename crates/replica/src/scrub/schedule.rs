@@ -11,12 +11,12 @@ use crate::ReplicaConfig;
 
 /// The minimum read rate. A small directory finishes early, and the thread sleeps for the rest of the interval.
 const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
-/// A pass is planned for this part of the interval, which leaves time for growth and for pauses.
+/// The fraction of the scrub interval in which a pass should finish. The rest allows for log growth and pauses.
 const PLANNED_SHARE: f64 = 0.75;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct ScrubSettings {
-    /// `None` if scrubbing is disabled.
+    /// The time between the starts of two scrub passes, or `None` if scrubbing is disabled.
     pub interval: Option<Duration>,
     pub max_bytes_per_second: u64,
 }
@@ -33,7 +33,7 @@ impl ScrubSettings {
         }
     }
 
-    /// The rate for a log directory with this many bytes.
+    /// Returns the scrub read rate for a log directory that holds `bytes` of data.
     pub fn bytes_per_second(&self, bytes: u64) -> u64 {
         let needed = self.interval.map_or(0.0, |interval| bytes as f64 / (interval.as_secs_f64() * PLANNED_SHARE));
         (needed as u64).max(MIN_BYTES_PER_SECOND).min(self.max_bytes_per_second)
@@ -55,7 +55,7 @@ pub(crate) struct ScrubProgress {
     /// When the latest pass began; before the first one, when the broker started.
     pub started: WallTime,
     pub completed: Option<WallTime>,
-    /// Set while a pass is incomplete.
+    /// The position of the pass in progress, or `None` between passes.
     pub cursor: Option<Cursor>,
 }
 
@@ -64,7 +64,8 @@ impl ScrubProgress {
         ScrubProgress { started: now, completed: None, cursor: None }
     }
 
-    /// The time until the next pass begins. Times in the future were written by a wrong clock.
+    /// Returns the time until the next pass is due. A start time in the future comes from a wrong
+    /// clock, and makes the pass due immediately.
     pub fn due_in(&self, now: WallTime, interval: Duration) -> Duration {
         let is_resting = self.cursor.is_none() && self.completed.is_some();
         age(self.started, now).filter(|_| is_resting).map_or(Duration::ZERO, |age| interval.saturating_sub(age))

@@ -1,5 +1,5 @@
-//! The only source of retention and compaction settings, with the proof that they are current
-//! enough to delete data.
+//! Provides all retention and compaction settings, through types that guarantee that the metadata
+//! is recent enough to delete data by.
 
 use std::collections::HashMap;
 use std::ops::Deref;
@@ -30,7 +30,7 @@ pub(crate) struct CurrentImage {
 pub(crate) struct DeletionPermit(Arc<CurrentImage>);
 
 impl CurrentImage {
-    /// `None` if the image does not have the registration with this epoch.
+    /// Wraps `image` if it has this broker's registration with `epoch`, and returns `None` otherwise.
     pub fn new(image: &Arc<MetadataImage>, config: &ReplicaConfig, epoch: BrokerEpoch) -> Option<Arc<CurrentImage>> {
         let is_current = epoch != BrokerEpoch::NONE && image.broker_epoch(config.broker_id) == Some(epoch);
         is_current.then(|| Arc::new(CurrentImage { image: Arc::clone(image), resolved: Mutex::default() }))
@@ -52,8 +52,8 @@ impl CurrentImage {
         Arc::clone(self.resolved.lock().entry(key).or_insert_with(resolve))
     }
 
-    /// `None` while this broker is disconnected from the controllers or behind them, because a policy
-    /// may have changed meanwhile, and while the guard suspends deletion.
+    /// Returns a permit to delete data under this image. Returns `None` if `guard` suspends deletion, or if this broker
+    /// is disconnected from the controllers or lags behind them, because the settings may then be stale.
     pub fn confirm(
         self: Arc<Self>,
         contact: &Contact,

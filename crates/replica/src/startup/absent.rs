@@ -22,7 +22,7 @@ use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_MISSING};
 use crate::partition::Partition;
 
-/// Where a replica may be that was not found.
+/// The possible location of a replica that was not found on disk.
 enum ReplicaLocation {
     FailedDirectory,
     Nowhere,
@@ -35,7 +35,7 @@ impl ReplicaManager {
         self.inner.absent.is_missing_some.load(Ordering::Acquire)
     }
 
-    /// The replicas that this broker must not claim when it registers again.
+    /// Returns the replicas that this broker has to report as missing when it registers again.
     pub fn missing(&self) -> MissingReplicas {
         self.inner.absent.missing.lock().clone()
     }
@@ -93,8 +93,8 @@ impl ReplicaManager {
         absent.set_missing(missing);
     }
 
-    /// A replica in another directory than the metadata names may be an old copy on a disk that has
-    /// returned, unless it is the source of a move.
+    /// Checks whether a replica is in the log directory that the metadata names. If it is not, and
+    /// is not being moved there, it may be a stale copy on a disk that was reattached.
     fn check_location(&self, replica: &Partition, state: &PartitionImage, missing: &mut MissingReplicas) {
         let absent = &self.inner.absent;
         let at = replica.at;
@@ -117,8 +117,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether the replica's directory may be reported to the controller. Not while the replica may be an
-    /// outdated copy, because the report would let it lead in place of the copy that the metadata names.
+    /// Whether the replica's directory may be reported to the controller. Returns false while the
+    /// replica may be a stale copy, because the report would make that copy eligible to lead.
     pub(crate) fn may_report_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
         let mut displaced = self.inner.absent.displaced.lock();
         if state.leader.is_some() {
@@ -139,9 +139,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether a missing replica must not be created. It may be in a failed directory, and is then
-    /// marked as offline. Or the metadata counts on it for records that a new replica would not
-    /// have.
+    /// Whether a missing replica must not be recreated as an empty one. That is the case if it may
+    /// be in a failed log directory (it is then marked as offline), or if the metadata expects it
+    /// to have records.
     pub(crate) fn must_not_create(&self, at: TopicIdPartition, state: &PartitionImage, image: &MetadataImage) -> bool {
         if self.may_be_in_failed_directory(at, state) {
             self.inner.absent.in_failed_directory.lock().insert(at);
@@ -169,10 +169,9 @@ impl ReplicaManager {
         recorded.is_some_and(|id| self.inner.directories.iter().all(|own| own.id != id))
     }
 
-    /// Reports a replica that cannot be created because its log directory, or every one, has failed
-    /// since this broker registered. The controller may have chosen this broker as leader before it
-    /// knew of the failure. Without the report the partition would have no leader until this broker
-    /// restarts.
+    /// Tells the controller that a replica cannot be created, because its log directory or all log
+    /// directories have failed. The controller may have elected this broker before it knew of the
+    /// failure. Without the report, the partition would have no leader until this broker restarts.
     pub(crate) fn report_failed_directory(&self, at: TopicIdPartition, state: &PartitionImage) {
         let core = &self.inner.core;
         let me = core.me();
@@ -190,8 +189,8 @@ impl ReplicaManager {
         matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
     }
 
-    /// Where a replica may be. If the metadata names no directory, a replica that is missing
-    /// `at_start` counts as being in a failed one.
+    /// Returns where a missing replica may be. If a log directory has failed and the metadata names none for the
+    /// replica, a replica that was missing at startup is assumed to be in the failed directory.
     fn location_of(&self, at: TopicIdPartition, state: &PartitionImage, at_start: bool) -> ReplicaLocation {
         if self.offline_directories() == 0 {
             return ReplicaLocation::Nowhere;

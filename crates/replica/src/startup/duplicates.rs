@@ -37,7 +37,7 @@ struct UnusedCopy {
 }
 
 impl ReplicaManager {
-    /// Leaves one copy of each replica, apart from future replicas.
+    /// Chooses one copy of each replica that exists in several log directories. Future replicas are not affected.
     pub(super) fn resolve_duplicates(&self, image: &CurrentImage) {
         let core = &self.inner.core;
         let mut unused = Vec::new();
@@ -128,15 +128,15 @@ fn paths_of(copies: &[&UnusedCopy]) -> Vec<PathBuf> {
     copies.iter().map(|copy| copy.path.clone()).collect()
 }
 
-/// The index of the copy to use: the one in the directory that the metadata names, unless a longer
-/// one has all its records.
+/// Returns the index of the copy to use. The copy in the directory that the metadata names is preferred, unless a
+/// longer copy extends it and no other broker has the partition's committed records.
 fn choose(candidates: &[Candidate], state: Option<&PartitionImage>, me: BrokerId) -> usize {
     let longest = (0..candidates.len()).max_by_key(|index| candidates[*index].offsets().end).unwrap_or(0);
     let directory = state.and_then(|state| recorded_directory(state, me));
     let Some(recorded) = candidates.iter().position(|candidate| Some(candidate.directory().id) == directory) else {
         return longest;
     };
-    // As a follower, the longer copy would lose whatever the leader lacks.
+    // The longer copy is not chosen if another broker may lead, because a follower would truncate the extra records.
     let may_follow = state.is_some_and(|state| state.holders().iter().any(|id| *id != me));
     if !may_follow && candidates[longest].extends(&candidates[recorded]) { longest } else { recorded }
 }
@@ -163,7 +163,7 @@ impl Candidate {
         }
     }
 
-    /// Whether `other` is empty, or the leader epochs prove that its end is a position in this log.
+    /// Whether `other` does not diverge from this log: it is empty, or its last epoch and end offset match this log.
     fn agrees_with(&self, other: &Candidate) -> bool {
         if other.offsets().is_empty() {
             return true;

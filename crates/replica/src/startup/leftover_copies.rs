@@ -13,8 +13,8 @@ use crate::partition::Partition;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {
-    /// Keeps the copies that were found when the replicas were opened. Their replicas are not
-    /// compacted until the copies are resolved.
+    /// Registers the future replicas that were found at startup. Compaction of their source
+    /// replicas is paused until the moves are finished or cancelled.
     pub(crate) fn take_copies(&self, copies: Vec<Arc<Partition>>) {
         for copy in &copies {
             if let Some(replica) = self.inner.partitions.read().get(&copy.at) {
@@ -65,9 +65,9 @@ impl Replicas {
         copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO);
     }
 
-    /// Turns the copy of a lost replica into the replica, which saves most of the copying from the
-    /// leader. The metadata does not rely on its records. Renames its files to `path` and returns
-    /// their flushed offset.
+    /// Promotes the future replica of a lost replica, so that less has to be fetched from the
+    /// leader. The metadata does not rely on its records. Renames its directory to `path`, and
+    /// returns its flushed offset.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let directory = copy.directory();
         let flushed_offset = copy.snapshot().flushed_offset;

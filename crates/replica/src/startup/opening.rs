@@ -18,8 +18,8 @@ use crate::settings::TopicSettings;
 use crate::startup::parallel_map::parallel_map;
 use crate::startup::progress::{OpeningProgress, ProgressReport};
 
-/// The most replicas that are recovered and then synced together. That is enough to make one sync
-/// of the whole volume cheap for each, and few enough to keep all their files open.
+/// The maximum number of replicas that are recovered and then synced together. It is large enough
+/// to amortize a sync of the whole volume, and small enough to keep all their files open.
 const MAX_TOGETHER: usize = 128;
 /// The fewest replicas that are opened together. This works with any limit of open files.
 const MIN_TOGETHER: usize = 4;
@@ -73,8 +73,8 @@ impl Opening<'_> {
         parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
     }
 
-    /// Opens copies of replicas that were moving here. Those that cannot be used are removed: the
-    /// move creates them again.
+    /// Opens the future replicas in this log directory. Unusable ones are removed, because a move
+    /// can recreate them.
     pub fn open_copies(&self, found: Vec<PartitionDirectory>, threads: usize, together: usize) -> Vec<Arc<Partition>> {
         let remove = |path: &Path| {
             self.directory.retire(self.core, &[path.to_owned()], Duration::ZERO);
@@ -114,8 +114,8 @@ impl Opening<'_> {
         opened
     }
 
-    /// What is known about a replica before its log is open. `None` if a crash interrupted its
-    /// creation, which is completed later.
+    /// Returns the id, name and path of a replica found on disk. Returns `None` if it has no topic
+    /// id because a crash interrupted its creation, which is completed later.
     fn identify(&self, replica: &PartitionDirectory) -> Option<FoundReplica> {
         let at = TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition };
         let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };

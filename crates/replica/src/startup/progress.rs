@@ -62,7 +62,7 @@ impl OpeningProgress {
     }
 
     fn report_if_due(&self, now: MonotonicTime) -> Option<ProgressReport> {
-        // If the lock is taken, another thread is making the same check.
+        // If `limiter` is locked, another thread is already checking whether a report is due.
         let due = self.limiter.try_lock().is_some_and(|mut limiter| limiter.admit(now).is_some());
         due.then(|| ProgressReport {
             opened: self.opened.load(Ordering::Relaxed),

@@ -55,7 +55,7 @@ pub(crate) struct FoundReplicas {
 /// The replicas found in one directory. Incomplete if the directory failed meanwhile.
 #[derive(Default)]
 struct OpenedDirectory {
-    /// Set once the directory's replicas are open.
+    /// The log directory, or `None` until its replicas are open.
     directory: Option<Arc<Directory>>,
     replicas: Vec<OpenedReplica>,
     copies: Vec<Arc<Partition>>,
@@ -137,8 +137,8 @@ impl FoundReplicas {
         self.directories.push(directory);
     }
 
-    /// A replica that was opened in any directory is not missing in another one, from which it may
-    /// have moved.
+    /// Removes every opened replica from the `unopened` list of all log directories. A replica that
+    /// has moved to another directory must not be treated as missing from its old one.
     fn forget_unopened_elsewhere(&mut self) {
         for replica in self.partitions.values().chain(&self.copies) {
             let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
@@ -195,8 +195,8 @@ impl OpenedDirectory {
         let recovery_points = files.read_recovery_points()?;
         let found = self.readable(&files)?;
         let replayed = files.replay_journal(&found)?;
-        // One sync of the volume for all replicas: for most of them, recovery then finds nothing
-        // left to sync.
+        // After an unclean shutdown, sync the whole volume once, so that most replicas need no sync
+        // of their own.
         let is_synced = mark.is_none() && files.sync_volume();
         let checkpoints = Checkpoints {
             clean: mark.is_some(),
@@ -260,9 +260,9 @@ impl OpenedDirectory {
         Ok(readable)
     }
 
-    /// Finds replicas that are lost. A recovery point above 0 proves that a replica existed, whereas an
-    /// unflushed replica may vanish in a power failure. A directory without a topic id is an interrupted
-    /// creation, unless it had been flushed and now has no records, or may lack records that the journal had.
+    /// Finds replicas whose files are lost. Only a recovery point above 0 proves a loss, because an unflushed replica
+    /// may vanish in a power failure. A directory without a topic id normally comes from an interrupted creation. It is
+    /// treated as lost if it was flushed but is now empty, or if journal entries for it may not have been replayed.
     fn find_gone(
         &mut self,
         files: &LogDirectory,
@@ -305,7 +305,7 @@ fn close_logs(directory: &Arc<Directory>, replicas: &[Arc<Partition>]) -> Result
     }
     let tickets: Vec<&FlushTicket> = closing.iter().map(|(_, ticket)| ticket).collect();
     if let Err(error) = directory.files.sync_tickets(&tickets) {
-        // Each ticket keeps the error as its result.
+        // The error is only logged here, because `complete_close` gets it from each ticket.
         tracing::debug!(directory = %directory.path.display(), "the last sync failed: {error}");
     }
     for (replica, ticket) in closing {
@@ -316,8 +316,8 @@ fn close_logs(directory: &Arc<Directory>, replicas: &[Arc<Partition>]) -> Result
     worst
 }
 
-/// Keeps the first serious error. A full disk neither stops the other logs from being closed nor
-/// hides a disk that fails.
+/// Stores `error` in `worst` unless `worst` already holds a non-transient error, so that a full
+/// disk does not hide a disk failure.
 fn keep_worst(worst: &mut Result<(), LogError>, error: LogError) {
     if worst.as_ref().err().is_none_or(LogError::is_transient) {
         *worst = Err(error);

@@ -19,7 +19,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 /// How often a leader that stays unreachable is reported again.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
-/// HTTP/2 windows, far above the credit that limits what leaders send.
+/// The HTTP/2 flow control windows. They are far larger than the follower's credit, so that only
+/// the credit limits what a leader sends.
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
@@ -32,7 +33,7 @@ const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {
-    /// The follower closed the stream: a newer connection is needed, or none.
+    /// The follower closed the stream, because it has to reconnect or no longer needs the stream.
     Superseded,
     /// The leader rejected the stream with a status, so it is alive.
     Rejected(Status),
@@ -50,7 +51,7 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let mut was_connected = false;
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
-        // A leader also ends a stream that this side has closed, and that end can be noticed first.
+        // When the follower closes a stream, it may see the leader's resulting close first. That is not a failure.
         let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
         connection.on_end();
         backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
@@ -131,7 +132,8 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
     }
 }
 
-/// A status with a source is an error of the transport. A status without a source was sent by the leader.
+/// Classifies the gRPC status that ended a stream. A status with an error source is a transport
+/// error. Any other status was sent by the leader.
 fn ended(status: Status) -> StreamEnd {
     if std::error::Error::source(&status).is_some() {
         StreamEnd::Broken(raftsman_net::root_cause(&status))

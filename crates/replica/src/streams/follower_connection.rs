@@ -50,7 +50,6 @@ impl FollowerConnection {
         }
     }
 
-    /// The frames to send to the leader.
     pub fn frames(&self) -> FollowerFrames {
         FollowerFrames { stream: Arc::clone(&self.stream), generation: self.generation }
     }

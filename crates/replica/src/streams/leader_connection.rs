@@ -20,7 +20,7 @@ impl LeaderConnection {
     /// Accepts a connection with the follower's first frame, which has to be a hello.
     ///
     /// # Errors
-    /// If the follower meant another broker or another cluster.
+    /// The hello is missing, or is addressed to another broker or cluster.
     pub fn open(manager: &ReplicaManager, mut first: pb::FollowerFrame) -> Result<LeaderConnection, Status> {
         let hello = check_hello(manager, first.hello.take())?;
         let send_stream =
@@ -32,7 +32,6 @@ impl LeaderConnection {
         Ok(connection)
     }
 
-    /// The frames to send to the follower.
     pub fn frames(&self) -> LeaderFrames {
         let frame_bytes = self.manager.core().config.frame_bytes;
         LeaderFrames { send_stream: Arc::clone(&self.send_stream), frame_bytes }
@@ -102,7 +101,7 @@ impl LeaderConnection {
     }
 }
 
-/// The frames that a leader sends on one connection, which ends when this is dropped.
+/// The frames that a leader sends on one connection. Dropping this value closes the connection.
 pub(crate) struct LeaderFrames {
     send_stream: Arc<SendStream>,
     frame_bytes: usize,

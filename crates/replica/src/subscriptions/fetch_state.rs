@@ -33,13 +33,13 @@ pub(super) struct FetchStreamState<R> {
     pub acks: BTreeMap<u32, pb::Ack>,
     pub without_space: Vec<u32>,
     pub throttled: Allowances,
-    /// Allowances that the leader has not been told yet.
+    /// The byte allowances of throttled subscriptions that have not been sent to the leader yet.
     pub allowances: BTreeMap<u32, pb::Allowance>,
     /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
     pub rate_changes: u64,
     /// When this stream last got a share of the follower quota.
     pub allowed_at: MonotonicTime,
-    /// The leader's last probe, until the response is sent.
+    /// The leader's latest probe, which asks whether this broker still follows. Cleared when the response is sent.
     pub probe: Option<u64>,
     /// Bytes that were processed and not yet returned to the leader as credit.
     pub credit: u32,
@@ -76,9 +76,9 @@ impl<R> FetchStreamState<R> {
     /// The next frame; `None` if there is nothing to send and the credit is below `credit_due`.
     pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
-        // The leader processes the subscriptions of a frame last. Acks and ends of a new
-        // subscription therefore go into a later frame. Otherwise the leader would not know the
-        // subscription yet, and the lost ack may have been the last one.
+        // The leader processes a frame's new subscriptions last, and ignores messages for unknown
+        // subscriptions. So acks and unsubscribes for a new subscription wait for a later frame. An
+        // ignored ack might never be repeated.
         let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
         let subscribes = self.subscribe.len().min(MAX_PER_FRAME);
         frame.subscribe.extend(self.subscribe.drain(..subscribes));
@@ -88,8 +88,8 @@ impl<R> FetchStreamState<R> {
         frame.acks.extend(self.acks.extract_if(..unknown, |_, _| true).map(|(_, ack)| ack));
         frame.allowances.extend(self.allowances.extract_if(..unknown, |_, _| true).map(|(_, allowance)| allowance));
         if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_space.is_empty() {
-            // The probe response is sent only after all unsubscribes. Otherwise it would confirm a leader
-            // that another broker, even this one, may have replaced.
+            // Respond to a probe only after all unsubscribes are sent. Otherwise the response would
+            // confirm the leadership of partitions that may already have a new leader.
             frame.echo = self.probe.take().unwrap_or_default();
         }
         let says = frame.hello.is_some()
@@ -106,13 +106,12 @@ impl<R> FetchStreamState<R> {
         Some(frame)
     }
 
-    /// Queues the current allowance of a subscription for the leader.
+    /// Queues a message that tells the leader how many bytes it may send for a subscription. `None` lifts the throttle.
     pub fn allow(&mut self, subscription: u32, bytes: Option<u64>) {
         self.allowances.insert(subscription, pb::Allowance { subscription, bytes });
     }
 
-    /// Removes a subscription that is over. Returns the bytes that it was allowed and did not
-    /// receive.
+    /// Removes a subscription that has ended. Returns the unused bytes of its quota allowance.
     pub fn forget(&mut self, subscription: u32) -> usize {
         self.by_subscription.remove(&subscription);
         self.acks.remove(&subscription);

@@ -34,10 +34,10 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     fn is_throttled_follower(&self) -> bool;
     /// The next records for a follower; `None` if there are none or the subscription is over.
     fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay>;
-    /// Handles a follower's report of its written and flushed offsets. Returns the one that applies
-    /// to this partition's durability.
+    /// Handles a follower's ack. Returns the ack's written or flushed offset, depending on the
+    /// partition's durability.
     fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset;
-    /// Whether acks depend on a follower.
+    /// Whether the leader waits for this follower before it commits records.
     fn waits_for(&self, follower: BrokerId) -> bool;
     /// The high watermark and the log start, for a follower that has all records.
     fn watermarks(&self) -> pb::Watermarks;
@@ -54,9 +54,9 @@ pub(crate) struct FollowerRead {
     /// Whether the read may wait for the disk. Otherwise missing data is returned as
     /// [`SendDelay::Cold`].
     pub may_wait: bool,
-    /// The bytes that the follower's own quota allows; `None` if it has none.
+    /// The bytes that the follower's replication quota allows, or `None` if the follower is not throttled.
     pub allowance: Option<u64>,
-    /// Whether records may be sent that no client waits for.
+    /// Whether catch-up traffic may be sent, meaning old records that no producer is waiting for.
     pub may_catch_up: bool,
 }
 
@@ -69,7 +69,7 @@ pub(crate) struct FollowerRecords {
     pub log_start_offset: Offset,
     pub replicated_offset: Offset,
     pub more: bool,
-    /// Whether no client waits for the follower to have these records.
+    /// Whether these records are catch-up traffic, which no producer is waiting for.
     pub can_wait: bool,
 }
 
@@ -79,6 +79,6 @@ pub(crate) enum SendDelay {
     Cold(ColdRead),
     /// The quota of the follower or of this broker is used up.
     Throttled,
-    /// The follower has not acknowledged enough of the old records that it was sent.
+    /// The follower has too much unacknowledged catch-up traffic in flight.
     WindowFull,
 }

@@ -16,7 +16,7 @@ pub(super) struct SendStreamState<R> {
     /// Subscriptions with records to send that wait for a quota. They are checked again at the next
     /// tick, because settings, the ISR and the quota may have changed by then.
     pub throttled: Vec<u32>,
-    /// Subscriptions with old records to send wait here.
+    /// Limits the catch-up traffic in flight, and queues the subscriptions that wait to send more of it.
     pub catch_up: CatchUpWindow,
     /// Bytes that the followers' own quotas allow, for throttled subscriptions.
     pub allowances: BTreeMap<u32, u64>,
@@ -37,10 +37,10 @@ pub(super) struct SendStreamState<R> {
 pub(super) struct Subscription<R> {
     pub partition: Arc<R>,
     pub next_offset: Offset,
-    /// Whether the subscription is in `ready` or will return there, once its next records are in
-    /// memory, or a quota or the catch-up window allows them.
+    /// Whether the subscription is queued for sending. It is then in the `ready` queue, or waits
+    /// for a disk read, a quota or the catch-up window.
     pub ready: bool,
-    /// Whether the next records may be old ones that no ack waits for.
+    /// Whether the follower may still be catching up, so that no producer waits for its next records.
     pub is_behind: bool,
     /// How many times the next records had to be loaded from the disk.
     pub cold_reads: usize,
@@ -114,7 +114,7 @@ impl<R> SendStreamState<R> {
         }
     }
 
-    /// Lets a subscription bypass the catch-up window. Returns whether it has waited there.
+    /// Exempts a subscription from the limit on catch-up traffic. Returns whether it was waiting because of that limit.
     pub fn bypass_catch_up_window(&mut self, subscription: u32) -> bool {
         let Some(entry) = self.subscriptions.get_mut(&subscription) else { return false };
         entry.is_behind = false;
@@ -123,8 +123,8 @@ impl<R> SendStreamState<R> {
         has_waited
     }
 
-    /// Marks a subscription that has to wait as queued. Returns false if it is over, or if an append
-    /// has queued it since its turn began: it must not be queued twice.
+    /// Marks a subscription as queued before the caller parks it. Returns false if the subscription has ended or a
+    /// concurrent append has already queued it. The caller must not queue it again then.
     pub fn hold(&mut self, subscription: u32) -> bool {
         self.subscriptions.get_mut(&subscription).is_some_and(|entry| !std::mem::replace(&mut entry.ready, true))
     }

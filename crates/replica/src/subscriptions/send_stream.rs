@@ -77,8 +77,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         if state.closed {
             return false;
         }
-        // The follower may have all records already, but may have missed that the high watermark
-        // rose.
+        // Send the high watermark in any case, because even a follower that has all records may
+        // have missed an update.
         let partition = Arc::clone(partition);
         let accepted =
             Subscription { partition, next_offset: from, ready: true, is_behind: true, cold_reads: 0, stale: true };
@@ -86,7 +86,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         state.ready.push_back(subscription);
         state.stale.push(subscription);
         state.tell_stale = true;
-        // Without a controller the leader needs its followers' confirmation soon.
+        // A leader without controller contact probes immediately, because it needs its followers'
+        // confirmation to keep serving.
         state.probe_requested |= self.owner.is_contact_stale();
         drop(state);
         self.waker.wake();
@@ -131,7 +132,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         compacted_upto: Option<Offset>,
     ) {
         if !producers.is_empty() && self.state.lock().response_bytes > MAX_QUEUED_BYTES {
-            // The follower subscribes again in a moment.
+            // Too many producer states are queued, so send a retriable error instead. The follower
+            // soon subscribes again.
             return self.reject(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
         }
         let error_code = i32::from(error.code());
@@ -209,8 +211,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Notes that the partition's high watermark has risen. The next data carries it to the
-    /// follower. Without data it is sent at the next tick: followers need it only when leaders
+    /// Marks the follower's high watermark as stale. The new value is sent with the next records,
+    /// or else at the next tick. The delay is harmless, because followers need it only for a leader
     /// change.
     pub fn on_watermark_moved(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
@@ -249,13 +251,14 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Makes the next tick check all subscriptions that wait for the catch-up window, because one of their
-    /// partitions may reject produce requests now.
+    /// Makes the next tick recheck all subscriptions that wait for the catch-up window. One of
+    /// their partitions may now have too few in-sync replicas, so its catch-up must not be delayed.
     pub fn check_waiting(&self) {
         self.state.lock().catch_up.check_all();
     }
 
-    /// Called before a throttled follower subscribes. It is sent nothing until its quota allows it.
+    /// Gives a new throttled subscription an allowance of zero, so that no records are sent until
+    /// the follower grants more.
     pub fn begin_throttled(&self, subscription: u32) {
         self.state.lock().allowances.insert(subscription, 0);
     }
@@ -412,7 +415,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     fn take_stale(&self, frame: &mut pb::LeaderFrame) {
         let mut state = self.state.lock();
-        // High watermarks cost little in a frame that is sent anyway.
+        // Send high watermarks only if they are due, or if the frame is being sent anyway.
         if !std::mem::take(&mut state.tell_stale) && frame.data.is_empty() && frame.states.is_empty() {
             return;
         }

@@ -36,7 +36,7 @@ impl FollowerConfirmation {
 }
 
 impl Leader {
-    /// How the followers confirm this leader.
+    /// Returns whether, and as of when, all electable followers have confirmed that this broker still leads.
     ///
     /// `unclean_default` applies if the metadata does not say whether unclean elections are allowed; pass true if it is
     /// unknown. `probed` returns, for a subscription, the send time of the last probe that got a response on its

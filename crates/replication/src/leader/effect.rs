@@ -9,7 +9,7 @@ pub struct IsrProposal {
     /// The partition epoch that the change is based on. The controller rejects the change if its partition epoch
     /// differs.
     pub partition_epoch: PartitionEpoch,
-    /// The whole new ISR, each broker with the epoch that the leader knows it under.
+    /// The whole new ISR, with each member's broker epoch as known to the leader.
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
@@ -54,10 +54,10 @@ pub enum LeaderEffect {
     },
     /// Stop sending for this subscription. The follower knows that it is over.
     Forget { key: SubscriptionKey },
-    /// Everything below an offset is committed: complete the requests that wait for it.
+    /// Everything below `to` is committed: complete the requests that wait for it.
     HighWatermarkAdvanced { to: Offset },
-    /// No live replica has records below an offset, and none would have them after a crash: complete the requests that
-    /// wait for that.
+    /// No live replica has records below `to`, and none would have them after a crash: complete the requests
+    /// that wait for that.
     LowWatermarkMoved { to: Offset },
     /// The committed ISR has become smaller than required: fail the requests that wait for a
     /// commit.

@@ -7,7 +7,7 @@ use crate::Durability;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubscriptionKey {
     pub broker: BrokerId,
-    /// The follower's registration (KIP-903).
+    /// The broker epoch of the follower's registration (KIP-903).
     pub broker_epoch: BrokerEpoch,
     /// The number that the follower gave its stream. Increases with every stream it opens.
     pub stream: u64,
@@ -90,7 +90,7 @@ pub enum LeaderEvent {
         /// The offset after the last record.
         log_end_offset: Offset,
     },
-    /// Everything below an offset is on the leader's disk.
+    /// All records below `flushed_offset` are on the leader's disk.
     Flushed {
         flushed_offset: Offset,
     },
@@ -113,7 +113,7 @@ pub enum LeaderEvent {
         /// The log start that would survive a crash.
         log_start_offset: Offset,
     },
-    /// The log start has changed (DeleteRecords, retention), or will now survive a crash.
+    /// The log start offset has changed (DeleteRecords, retention), or has become durable.
     LogStartMoved {
         log_start_offset: Offset,
         /// The log start that would be restored after a crash.

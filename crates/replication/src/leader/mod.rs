@@ -76,19 +76,19 @@ pub struct Leader {
     min_insync_replicas: usize,
     durability: Durability,
     recovering: bool,
-    /// A proposal was rejected, so replicas are now proposed one at a time. Otherwise one that may not join would keep
-    /// out the others.
+    /// Whether followers are proposed for the ISR one at a time. This is set after a rejected proposal, so
+    /// that one ineligible replica does not keep out the others.
     one_by_one: bool,
 }
 
 impl Leader {
     /// Starts to lead. The driver must have told the log that the epoch starts at its end.
     ///
-    /// `high_watermark` is the one that this replica knew. Consumers may have read up to it, so it
-    /// never falls, but the previous leader's may have been higher.
+    /// `high_watermark` is this replica's last known high watermark. It never falls, because consumers may
+    /// have read up to it. The previous leader's high watermark may have been higher.
     ///
     /// # Panics
-    /// If this broker is not in the view's ISR, or the ISR has a broker without a replica.
+    /// Panics if this broker is not in the view's ISR, or the ISR has a broker without a replica.
     pub fn new(
         settings: LeaderSettings,
         me: BrokerId,
@@ -147,14 +147,14 @@ impl Leader {
         self.high_watermark >= self.epoch_start
     }
 
-    /// The offset below which no live replica has records (KIP-107): the lowest log start of all
-    /// replicas that the metadata shows as alive, in sync or not. -1 while one of them has not
-    /// reported its log start.
+    /// Returns the offset below which no live replica has records (KIP-107): the lowest log start of all
+    /// replicas that the metadata shows as alive, in sync or not. -1 while one of them has not reported its
+    /// log start.
     pub fn low_watermark(&self) -> Offset {
         self.low_watermark
     }
 
-    /// The offset below which all replicas have flushed the committed records, in sync or not. 0
+    /// Returns the offset below which all replicas have flushed the committed records, in sync or not. 0
     /// while one of them has not reported to this leader.
     pub fn replicated_offset(&self) -> Offset {
         let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
@@ -179,7 +179,7 @@ impl Leader {
     /// Checks whether a write with acks=all may be accepted.
     ///
     /// # Errors
-    /// If fewer replicas are in sync than `min.insync.replicas`, limited by the number of replicas.
+    /// Fails if fewer replicas are in sync than `min.insync.replicas`, limited by the number of replicas.
     pub fn check_append(&self) -> Result<(), NotEnoughReplicas> {
         let in_sync = self.isr.committed().len();
         let required = self.required_in_sync();
@@ -204,7 +204,7 @@ impl Leader {
             }
             LeaderEvent::Unsubscribed { key } => self.end_subscription(now, key, |_| None, effects),
             LeaderEvent::StreamBroken { key, probed } => {
-                // The follower may still follow and open another stream in a moment.
+                // Keep the last probe response valid, because the follower may reconnect in a moment.
                 self.end_subscription(now, key, |before| probed.max(before), effects);
             }
             LeaderEvent::FollowerDiskFull { key } => self.on_follower_disk_full(now, key, effects),
@@ -218,14 +218,13 @@ impl Leader {
         self.check_invariants();
     }
 
-    /// The low watermark of the other replicas; `Offset::MAX` if none of them is alive.
+    /// Returns the low watermark of the other replicas; `Offset::MAX` if none of them is alive.
     pub fn followers_low_watermark(&self) -> Offset {
         let alive = self.replicas.iter().filter(|replica| replica.broker != self.me && replica.eligible);
         alive.map(|replica| replica.log_start().unwrap_or(UNKNOWN_START)).fold(Offset::MAX, Offset::min)
     }
 
-    /// Recomputes the low watermark. It can also fall: a broker that returns still has what was
-    /// deleted meanwhile.
+    /// Recomputes the low watermark. It can also fall: a returning broker still has the records deleted in its absence.
     fn move_low_watermark(&mut self, effects: &mut Vec<LeaderEffect>) {
         let to = self.followers_low_watermark().min(self.durable_start);
         if to != self.low_watermark {
@@ -340,9 +339,9 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. It leaves the
-    /// ISR later, when it lags or the controller fences it. `probed` maps the last probe acknowledged on earlier
-    /// streams to the one that counts from now on.
+    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. It
+    /// leaves the ISR later, when it lags or the controller fences it. `probed` receives the send time of the
+    /// last probe acknowledged on earlier streams, and returns the time to store instead.
     fn end_subscription(
         &mut self,
         now: MonotonicTime,
@@ -357,8 +356,8 @@ impl Leader {
         self.advance_high_watermark(now, effects);
     }
 
-    /// Handles a follower whose disk is full. It cannot write more records, so its removal from the ISR is proposed
-    /// immediately, without the time that a slow follower gets.
+    /// Handles a follower whose disk is full. It cannot write more records, so its removal from the ISR is
+    /// proposed immediately, without the grace period that a slow follower gets.
     fn on_follower_disk_full(&mut self, now: MonotonicTime, key: SubscriptionKey, effects: &mut Vec<LeaderEffect>) {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         replica.key = None;

@@ -39,22 +39,22 @@ pub(super) struct ReplicaProgress {
     pub blocked_until: MonotonicTime,
 }
 
-/// A follower that reaches an earlier log end of the leader within this time is close enough to
-/// wait for.
+/// The high watermark waits for a joining follower that reaches an earlier log end offset of the leader
+/// within this time.
 const NEAR: Duration = Duration::from_millis(250);
-/// The high watermark also waits for a follower with a slow disk that reaches an earlier log end within this many acks.
-/// Records that arrive during one flush are part of the next flush, and those that arrive during that one are part of a
-/// third.
+/// The high watermark also waits for a follower with a slow disk that reaches an earlier log end within this
+/// many acks. Several acks are needed, because records that arrive during one flush have to wait for the next
+/// flush.
 const NEAR_ACKS: u32 = 3;
 /// The high watermark never waits for a joining follower that lags by more than this time, because all acks would take
 /// that long once the follower is in sync.
 const MAX_NEAR: Duration = Duration::from_secs(5);
-/// The high watermark waits for a joining follower twice as long as it took to reach its last mark,
-/// plus this margin. It should need no longer for the records that arrived meanwhile.
+/// The high watermark waits for a joining follower twice as long as the follower took to reach its last
+/// `LogEndMark`, plus this margin. That should be enough for the records that arrived meanwhile.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
-/// An earlier log end of the leader. A follower that reaches it counts as caught up at the time
-/// `at`.
+/// The leader's log end offset at the time `at`. A follower that reaches this offset counts as caught up as
+/// of that time.
 #[derive(Debug, Clone, Copy)]
 struct LogEndMark {
     end: Offset,
@@ -121,8 +121,8 @@ impl ReplicaProgress {
     /// ignored.
     pub fn on_ack(&mut self, written: Offset, flushed: Offset, log_start: Offset) {
         if let Some(acked) = &mut self.acked {
-            // The log start may fall: a log that is restarted within a batch first holds the whole
-            // batch.
+            // The log start offset may fall: a log that is restarted in the middle of a batch then receives
+            // the whole batch.
             acked.log_start = log_start;
             acked.written = acked.written.max(written);
             acked.flushed = acked.flushed.max(flushed);
@@ -132,8 +132,8 @@ impl ReplicaProgress {
         }
     }
 
-    /// The replica's written or flushed offset, depending on `durability`. `None` if the replica has not reported under
-    /// its current broker epoch.
+    /// Returns the replica's written or flushed offset, depending on `durability`. `None` if the replica has
+    /// not reported under its current broker epoch.
     pub fn stored_offset(&self, durability: Durability) -> Option<Offset> {
         let acked = self.acked.filter(|a| a.broker_epoch == self.broker_epoch)?;
         Some(match durability {
@@ -142,8 +142,8 @@ impl ReplicaProgress {
         })
     }
 
-    /// The send time of the last probe that the replica acknowledged as a follower of this leader. `None` if it has not
-    /// acked anything under its current broker epoch.
+    /// Returns the send time of the last probe that the replica acknowledged as a follower of this leader.
+    /// `None` if it has not acked anything under its current broker epoch.
     pub fn followed(
         &self,
         durability: Durability,
@@ -184,10 +184,10 @@ impl ReplicaProgress {
         }
     }
 
-    /// Whether a follower is close enough to wait for, if it took this time and this many acks to
-    /// reach an earlier log end.
+    /// Whether the high watermark should wait for a joining follower that needed the time `took` and `acks`
+    /// acks to reach an earlier log end offset of the leader.
     fn is_near(&self, took: Duration, acks: u32) -> bool {
-        // If the time no longer gets shorter, the network and the disk need that long, and the
+        // If the catch-up time has stopped shrinking, it is bound by network and disk latency, and the
         // follower will not get closer.
         let gets_no_nearer = || self.last_span.is_some_and(|last| took * 5 >= last * 4);
         took <= NEAR || (took <= MAX_NEAR && (acks <= NEAR_ACKS || gets_no_nearer()))

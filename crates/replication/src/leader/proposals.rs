@@ -109,7 +109,7 @@ impl Leader {
         }
     }
 
-    /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.
+    /// Returns whether a full disk or lag makes the follower unfit for the ISR, or `None` if neither does.
     pub fn follower_trouble(&self, broker: BrokerId, now: MonotonicTime) -> Option<FollowerTrouble> {
         let replica = self.replicas.iter().find(|r| r.broker == broker)?;
         if replica.disk_full {
@@ -156,7 +156,7 @@ impl Leader {
         match error {
             ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest | ErrorCode::OperationNotAttempted => {
                 if pending.unknown_at.is_some_and(|at| now.since(at) < lifetime) {
-                    // This response is about the last copy of the request. An earlier copy without a response may still
+                    // Only the latest attempt was rejected. An earlier attempt without a response may still
                     // arrive and take effect, so the proposed replicas stay in the maximal ISR until that is
                     // impossible.
                     pending.resend_at = Some(now + self.settings.isr_retry);

@@ -5,13 +5,13 @@ use raftsman_types::{Caller, Principal};
 use super::ConvertError;
 use crate::controller::ForwardRequest;
 
-/// The caller of a forwarded request that names no principal, at a controller that refuses nothing.
-/// No other place turns a missing identity into rights.
+/// The caller of a forwarded request that names no principal, at a controller that denies nothing.
+/// No other place turns a missing identity into permissions.
 ///
 /// Brokers of release `30cb773` leave `ForwardRequest.principal` empty when they ask for
 /// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods
 /// need ClusterAction, with which a sender could also name `Node`. This release always names a
-/// principal. A controller of `30cb773` takes `Node` for a user, and refuses no user anything.
+/// principal. A controller of `30cb773` takes `Node` for a user, and denies no user anything.
 pub const UNNAMED_CALLER: Caller = Caller::NODE;
 
 /// A request in which only the caller's fields are set.

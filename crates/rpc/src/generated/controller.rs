@@ -34,7 +34,7 @@ pub struct RegisterBrokerRequest {
     /// From this node's file. Used only for the first registration in a cluster.
     #[prost(int32, tag = "10")]
     pub min_insync_replicas: i32,
-    /// Damage was found below a recovery point in these replicas, or they are gone: they leave ISR and
+    /// Corruption was found below a recovery point in these replicas, or they are gone: they leave ISR and
     /// ELR.
     #[prost(message, repeated, tag = "11")]
     pub corrupt: ::prost::alloc::vec::Vec<super::super::metadata::v1::TopicIdPartition>,
@@ -354,7 +354,7 @@ pub struct ReportRemovalsRequest {
     /// Replicas of deleted or undeleted topics whose files the sender does not have.
     #[prost(message, repeated, tag = "2")]
     pub lost: ::prost::alloc::vec::Vec<LostReplica>,
-    /// The ids of deleted topics whose folders in the bucket are empty.
+    /// The ids of deleted topics whose object prefixes are empty.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub emptied: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
@@ -449,13 +449,13 @@ pub struct ForwardRequest {
     /// The client has logged in with a delegation token.
     #[prost(bool, tag = "10")]
     pub is_by_token: bool,
-    /// The sender has an authorizer that restricts this client. A controller without one refuses.
+    /// The sender has an authorizer that restricts this client. A controller without one denies the request.
     #[prost(bool, tag = "20")]
     pub needs_authorizer: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ForwardReply {
-    /// Not 0: the whole request was refused and nothing was done. 35 UNSUPPORTED_VERSION, 77
+    /// Not 0: the whole request was rejected and nothing was done. 35 UNSUPPORTED_VERSION, 77
     /// STALE_BROKER_EPOCH, 102 BROKER_ID_NOT_REGISTERED.
     #[prost(int32, tag = "1")]
     pub error_code: i32,
@@ -464,7 +464,7 @@ pub struct ForwardReply {
     /// The body of Kafka's response, in the version of the request.
     #[prost(bytes = "bytes", tag = "3")]
     pub body: ::prost::bytes::Bytes,
-    /// The metadata version that holds the change: wait for it before answering the client.
+    /// The metadata version that holds the change: wait for it before responding to the client.
     #[prost(uint64, tag = "4")]
     pub version: u64,
 }
@@ -643,7 +643,7 @@ pub struct QuorumMember {
     /// The id of the directory with its metadata log; empty from earlier versions.
     #[prost(bytes = "bytes", tag = "5")]
     pub directory_id: ::prost::bytes::Bytes,
-    /// Since it last answered the active controller. Absent if it has not, and from earlier versions.
+    /// Since it last responded to the active controller. Absent if it has not, and from earlier versions.
     #[prost(uint64, optional, tag = "6")]
     pub ms_since_response: ::core::option::Option<u64>,
     /// Since it last had the whole log. Absent if it has not, and from earlier versions.
@@ -674,7 +674,7 @@ pub mod controller_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// What brokers ask of the active controller. A controller that is not active answers with
+    /// What brokers ask of the active controller. A controller that is not active responds with
     /// gRPC status UNAVAILABLE and, where it knows one, the active controller's address in the
     /// metadata key "raftsman-controller" (host:port).
     ///
@@ -748,7 +748,7 @@ pub mod controller_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Registers a start of a broker. Answers its broker epoch once that is committed.
+        /// Registers a start of a broker. Returns its broker epoch once that is committed.
         pub async fn register_broker(
             &mut self,
             request: impl tonic::IntoRequest<super::RegisterBrokerRequest>,
@@ -1134,7 +1134,7 @@ pub mod controller_server {
     /// Generated trait containing gRPC methods that should be implemented for use with ControllerServer.
     #[async_trait]
     pub trait Controller: std::marker::Send + std::marker::Sync + 'static {
-        /// Registers a start of a broker. Answers its broker epoch once that is committed.
+        /// Registers a start of a broker. Returns its broker epoch once that is committed.
         async fn register_broker(
             &self,
             request: tonic::Request<super::RegisterBrokerRequest>,
@@ -1246,7 +1246,7 @@ pub mod controller_server {
             tonic::Status,
         >;
     }
-    /// What brokers ask of the active controller. A controller that is not active answers with
+    /// What brokers ask of the active controller. A controller that is not active responds with
     /// gRPC status UNAVAILABLE and, where it knows one, the active controller's address in the
     /// metadata key "raftsman-controller" (host:port).
     ///

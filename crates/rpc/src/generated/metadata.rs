@@ -507,7 +507,7 @@ pub struct MarkUndeleted {
 pub struct SetAbandonedFolder {
     #[prost(bytes = "bytes", tag = "1")]
     pub topic_id: ::prost::bytes::Bytes,
-    /// Milliseconds since 1970. Absent: the folder is empty.
+    /// Milliseconds since 1970. Absent: the object prefix is empty.
     #[prost(int64, optional, tag = "2")]
     pub deleted_ms: ::core::option::Option<i64>,
 }

@@ -302,7 +302,7 @@ pub struct PromiseRequest {
 pub struct PromiseReply {
     #[prost(bool, tag = "1")]
     pub promised: bool,
-    /// The answering member, after its answer.
+    /// The responding member, after its response.
     #[prost(message, optional, tag = "2")]
     pub member: ::core::option::Option<Member>,
 }
@@ -513,7 +513,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("raftsman.raft.v1.Raft", "InstallSnapshot"));
             self.inner.unary(req, path, codec).await
         }
-        /// Stays open as long as the answering process lives. If it ends and a new connection fails, the
+        /// Stays open as long as the responding process lives. If it ends and a new connection fails, the
         /// process is dead.
         pub async fn stand(
             &mut self,
@@ -672,7 +672,7 @@ pub mod raft_server {
             >
             + std::marker::Send
             + 'static;
-        /// Stays open as long as the answering process lives. If it ends and a new connection fails, the
+        /// Stays open as long as the responding process lives. If it ends and a new connection fails, the
         /// process is dead.
         async fn stand(
             &self,

@@ -73,7 +73,7 @@ pub struct FollowerFrame {
     #[prost(uint32, tag = "5")]
     pub credit_bytes: u32,
     /// Subscriptions that end because the follower's disk is full, so that the leader does not wait
-    /// for it. The follower subscribes again when it has room.
+    /// for it. The follower subscribes again when it has space.
     #[prost(uint32, repeated, tag = "6")]
     pub without_space: ::prost::alloc::vec::Vec<u32>,
     #[prost(message, repeated, tag = "7")]

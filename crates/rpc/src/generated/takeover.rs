@@ -70,7 +70,7 @@ pub mod verdict {
         Store(super::KafkaSnapshot),
         #[prost(message, tag = "6")]
         Finish(super::Step),
-        /// The answer of a controller that runs.
+        /// The response of a controller that runs.
         #[prost(message, tag = "7")]
         Running(super::Running),
     }

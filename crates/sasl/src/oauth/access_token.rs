@@ -34,7 +34,7 @@ impl TokenRequest {
         }
     }
 
-    /// The error code in a provider's refusal, such as `invalid_client`. The rest of it is left out,
+    /// The error code in a provider's error response, such as `invalid_client`. The rest of it is left out,
     /// because some providers quote the request.
     pub fn error_in(response: &[u8]) -> Option<String> {
         let response: Value = serde_json::from_slice(response).ok()?;
@@ -53,7 +53,7 @@ pub struct AccessToken {
 }
 
 impl AccessToken {
-    /// Reads the answer to a [`TokenRequest`].
+    /// Reads the response to a [`TokenRequest`].
     pub fn in_response(response: &[u8], subject_claim: &str, now: WallTime) -> Result<AccessToken, &'static str> {
         let response: Value = serde_json::from_slice(response).map_err(|_| "its response is not JSON")?;
         let text = response["access_token"].as_str().ok_or("its response has no access_token")?;

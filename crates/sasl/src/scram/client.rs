@@ -42,7 +42,7 @@ impl FirstSent {
         (FirstSent { account, nonce, bare }, message)
     }
 
-    /// Returns the last message, and the signature with which the server has to answer it.
+    /// Returns the last message, and the signature with which the server has to respond.
     pub(crate) fn prove(&self, message: &[u8]) -> Result<(Vec<u8>, Vec<u8>), &'static str> {
         let ServerFirst { nonce, salt, iterations, whole } =
             ServerFirst::read(message).ok_or("its first SCRAM message is malformed")?;

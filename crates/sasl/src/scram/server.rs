@@ -38,7 +38,7 @@ impl ScramUsers {
         ScramUsers { own, seed, salted: SaltedPasswords::default() }
     }
 
-    /// Answers a client's first message.
+    /// Responds to a client's first message.
     pub(crate) fn challenge(
         &self,
         mechanism: ScramMechanism,

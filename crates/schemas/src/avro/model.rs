@@ -53,7 +53,7 @@ impl Type {
         Self { kind, name: None, doc: None, aliases: Vec::new(), logical: None, attributes: Vec::new() }
     }
 
-    /// What it holds beyond the JSON that it was made from. A map allocates room for 11 entries.
+    /// What it holds beyond the JSON that it was made from. A map allocates space for 11 entries.
     pub fn added_memory(&self) -> usize {
         let of_names = |names: &Positions| 400 + names.keys().map(|name| 100 + name.len()).sum::<usize>();
         size_of::<Self>()

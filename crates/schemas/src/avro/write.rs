@@ -363,7 +363,7 @@ fn is_raw(logical: Logical, kind: &Kind, text: &str) -> bool {
     }
 }
 
-/// A number that is too large for the type is refused, not rounded to infinity.
+/// A number that is too large for the type is rejected, not rounded to infinity.
 fn float<T: std::str::FromStr + Copy>(value: &Json, is_finite: fn(T) -> bool) -> Option<T> {
     match value {
         Json::Number(digits) => digits.parse().ok().filter(|&number| is_finite(number)),

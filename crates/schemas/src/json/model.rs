@@ -294,7 +294,7 @@ impl Node {
         targets
     }
 
-    /// An upper estimate. A map allocates room for 11 entries, and a vector for 4.
+    /// An upper estimate. A map allocates space for 11 entries, and a vector for 4.
     pub(super) fn memory(&self) -> usize {
         let Assertions { values, required, dependent_required, unchecked, bounds, pattern, .. } = &self.asserts;
         let mut maps = vec![self.properties.len(), self.dependent_schemas.len(), required.len(), unchecked.len()];
@@ -329,7 +329,7 @@ pub(super) fn identity(value: &Json) -> String {
     value.to_string()
 }
 
-/// Why a check ended without an answer.
+/// Why a check ended without a result.
 pub(super) struct GaveUp(pub String);
 
 /// The work that a check may still do. A step is about one schema applied to one value.

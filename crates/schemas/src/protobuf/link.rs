@@ -71,7 +71,7 @@ pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), Strin
     Ok((Linked { file, options, names, memory, inline }, types))
 }
 
-/// `protox` writes 1e300 with all its digits, which Python's runtime refuses.
+/// `protox` writes 1e300 with all its digits, which Python's runtime rejects the request.
 fn shorten_defaults(fields: &mut [FieldDescriptorProto], messages: &mut [DescriptorProto]) {
     for field in fields {
         let shortest = match field.r#type() {

@@ -38,12 +38,12 @@ pub struct ProtobufSchema {
 }
 
 impl ProtobufSchema {
-    /// The `FileDescriptorProto` in base64, which a registry answers to `format=serialized`.
+    /// The `FileDescriptorProto` in base64, which a registry returns for `format=serialized`.
     pub fn serialized(&self) -> String {
         BASE64_STANDARD.encode(&self.descriptor)
     }
 
-    /// The text without extensions and custom options, which a registry answers to `format=ignore_extensions`.
+    /// The text without extensions and custom options, which a registry returns for `format=ignore_extensions`.
     pub(crate) fn text_without_extensions(&self) -> String {
         print::file(&self.linked, Style::WithoutExtensions)
     }

@@ -37,7 +37,7 @@ pub struct Reference {
 }
 
 impl Reference {
-    /// Reads the `references` of a request or an answer. `None` if they are malformed.
+    /// Reads the `references` of a request or a response. `None` if they are malformed.
     pub fn list_from_json(list: Option<&Value>) -> Option<Vec<Self>> {
         let one = |item: &Value| {
             let (name, subject) = (item["name"].as_str()?.to_owned(), item["subject"].as_str()?.to_owned());
@@ -111,7 +111,7 @@ impl Content {
         self.guid
     }
 
-    /// The fields that records and answers have in common.
+    /// The fields that records and responses have in common.
     pub(super) fn to_json(&self, shows: impl Fn(&Reference) -> bool) -> Object {
         let references: Vec<_> = (self.references.iter().filter(|reference| shows(reference)))
             .map(|it| json!({"name": it.name, "subject": it.subject, "version": it.version}))

@@ -66,7 +66,7 @@ impl Contract {
         self == stored || (has_number(self) != has_number(stored) && numbered(self) == numbered(stored))
     }
 
-    /// Refuses what clients could not read back.
+    /// Rejects what clients could not read back.
     pub fn check(&self) -> Result<(), String> {
         let Self { metadata, rule_set } = self;
         if metadata.to_string().len() + rule_set.to_string().len() > MAX_CONTRACT_BYTES {

@@ -19,7 +19,7 @@ pub enum Level {
     FullTransitive,
 }
 
-/// One reason why a level refuses a new schema.
+/// One reason why a level rejects a new schema.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub version: i32,

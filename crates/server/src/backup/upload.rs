@@ -104,7 +104,7 @@ impl Uploader<'_> {
         }
         let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
         let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
-        // Deleting comes right before the upload, so that no copier takes the room that it makes in a full bucket.
+        // Deleting comes right before the upload, so that no copier takes the space that it frees in a full bucket.
         let delay_ms = if deletion.may_delete_objects() { millis(self.remote.delete_delay) } else { i64::MAX };
         let expired = self.ages.expired(generation, delay_ms);
         let deleted = bucket.delete(expired.iter().rev().map(|name| name.key(cluster_id)).collect()).await;

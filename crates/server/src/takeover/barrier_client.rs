@@ -28,7 +28,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Kafka may still listen at the address, and logs each attempt.
 const INTERVAL_AFTER_ERROR: Duration = Duration::from_millis(400);
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
-/// How long a controller that ends goes on answering, so that all nodes hear its last verdict.
+/// How long a controller that ends goes on responding, so that all nodes hear its last verdict.
 const LINGER: Duration = Duration::from_secs(1);
 
 /// A verdict that a node has to act on.
@@ -42,7 +42,7 @@ pub(super) enum Instruction {
 
 struct Reply {
     address: String,
-    /// The stage of the report that it answers.
+    /// The stage of the report that it responds to.
     stage: Stage,
     verdict: Result<Verdict, String>,
 }
@@ -94,7 +94,7 @@ impl BarrierClient {
         self.report.send_modify(change);
     }
 
-    /// Waits for the next instruction. `None` if there was none within the patience.
+    /// Waits for the next instruction. `None` if there was none within the timeout.
     ///
     /// # Errors
     /// A controller says that something stands in the way.

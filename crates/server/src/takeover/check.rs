@@ -37,7 +37,7 @@ pub struct CheckReport {
     findings: Findings,
 }
 
-/// `loaded` is the result of reading the node's settings. What the node would refuse there stands in
+/// `loaded` is the result of reading the node's settings. What the node would reject there stands in
 /// the way, too.
 pub fn check(loaded: Result<(ServerConfig, Vec<Warning>), impl fmt::Display>) -> CheckReport {
     let mut report = CheckReport::default();

@@ -239,7 +239,7 @@ impl NodeDirectories {
         self.write_properties(cluster_id, Some(handover), true)
     }
 
-    /// Returns the directories to Kafka. Before 3.7 it refuses those whose files differ, as they do
+    /// Returns the directories to Kafka. Before 3.7 it rejects those whose files differ, as they do
     /// with ids; later releases add missing ids.
     pub fn unmark(&mut self, cluster_id: &str, has_ids: bool) -> Result<(), TakeoverError> {
         self.write_properties(cluster_id, None, has_ids)
@@ -309,7 +309,7 @@ impl NodeDirectories {
 }
 
 /// Leaves files with several names alone, because the owner may have made those links. For the same
-/// reason a symbolic link is followed only to a folder of the owner, and not into its subfolders.
+/// reason a symbolic link is followed only to a directory of the owner, and not into its subdirectories.
 fn give_content(directory: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let entry = entry?;

@@ -14,7 +14,7 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// The name of Raftsman's store while it is being deleted.
 const DISCARDED: &str = "store.discarded";
 
-/// The snapshots and segments of a folder, each in ascending order.
+/// The snapshots and segments of a directory, each in ascending order.
 #[derive(Default)]
 struct Files {
     snapshots: Vec<(Position, PathBuf)>,
@@ -39,7 +39,7 @@ impl Files {
     }
 }
 
-/// Whether the folder has a log. `kafka-storage format` writes at most a snapshot at offset 0.
+/// Whether the directory has a log. `kafka-storage format` writes at most a snapshot at offset 0.
 pub(super) fn exists(directory: &Path) -> bool {
     let has_log = |files: Files| !files.segments.is_empty() || files.snapshots.iter().any(|(it, _)| it.end_offset > 0);
     Files::list(directory).is_ok_and(has_log)
@@ -87,7 +87,7 @@ fn read_file<T>(path: &Path, read: impl FnOnce(BufReader<File>) -> Result<T, Rea
     read.map_err(|cause| TakeoverError(format!("Kafka's metadata file {} cannot be read: {cause}", path.display())))
 }
 
-/// Makes a snapshot Kafka's only file in the folder. It is written before the others are deleted, and
+/// Makes a snapshot Kafka's only file in the directory. It is written before the others are deleted, and
 /// supersedes them from then on.
 pub(super) fn replace(directory: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
     fs::create_dir_all(directory)?;

@@ -11,13 +11,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// After this time the same line is logged again.
 const REPEAT: Duration = Duration::from_secs(60);
 
-/// What the last answer from a controller's address means for a node that has to wait. A voter that
+/// What the last response from a controller's address means for a node that has to wait. A voter that
 /// decides knows most, so that comes first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Delay {
     ByDecider(String),
     ByOther(String),
-    /// Why no usable answer came.
+    /// Why no usable response came.
     Absent(String),
 }
 

@@ -31,7 +31,7 @@ use crate::network::{Machine, controller_listener, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
 
-/// The folder of the metadata log in `metadata.log.dir`, named as in Kafka.
+/// The directory of the metadata log in `metadata.log.dir`, named as in Kafka.
 pub(crate) const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
 
 /// Kafka's class that sends consumers to replicas in their own rack, without its package.

@@ -11,8 +11,8 @@ fn broker(name: &str) -> ConfigResource {
     ConfigResource { kind: ResourceKind::Broker, name: name.to_owned() }
 }
 
-/// Whether the broker closes a new connection instead of answering. It waits for the first request, because another broker
-/// would be let in.
+/// Whether the broker closes a new connection instead of responding. It waits for the first request, because
+/// another broker would be let in.
 async fn refuses_connections(address: &str) -> bool {
     /// ApiVersions, version 0, without a client id.
     const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];

@@ -14,7 +14,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 use raftsman_records::split_batches;
 
 const RECORDS: usize = 30;
-/// Room for about three of the records that are produced here.
+/// Space for about three of the records that are produced here.
 const SEGMENT_BYTES: &str = "1000";
 const PREALLOCATED_BYTES: u64 = 1 << 20;
 const TOPIC_RESOURCE: i8 = 2;

@@ -1,7 +1,7 @@
 use crate::syntax::elements;
 use crate::value::Shape;
 
-/// Why a setting is refused. Where Kafka has the same error, the message is Kafka's.
+/// Why a setting is rejected. Where Kafka has the same error, the message is Kafka's.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidConfig {
     #[error("Unknown topic config name: {0}")]

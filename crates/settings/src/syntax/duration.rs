@@ -1,5 +1,5 @@
 /// Reads a duration in ISO 8601 as milliseconds: `P1DT2H30M`, `pt1.5s`, `-PT1H`. Years and months
-/// are refused, because their lengths vary.
+/// are rejected, because their lengths vary.
 pub fn parse_duration(text: &str) -> Option<i64> {
     let text = text.trim().to_ascii_uppercase();
     let sign = if text.starts_with('-') { -1.0 } else { 1.0 };

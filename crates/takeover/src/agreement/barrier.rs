@@ -17,7 +17,7 @@ const READY_FOR: Duration = Duration::from_secs(2);
 /// How long the way back is held up for a node that need not be there, after its last report.
 const OPTIONAL_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A voter's answer to a report.
+/// A voter's response to a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Decision {
     /// Another voter decides. The text says whom this one misses, and may be empty.

@@ -16,7 +16,7 @@ pub enum Direction {
 pub enum Stage {
     /// The node has locked its directories and changed nothing.
     Ready,
-    /// The old side refuses to start on the directories.
+    /// The old side fails to start on the directories.
     Claimed,
     /// On the way back: the directories are Kafka's.
     Done,
@@ -31,7 +31,7 @@ pub struct FirstMember {
     pub port: u16,
 }
 
-/// The last leader epoch in a replica's folder.
+/// The last leader epoch in a replica's directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReplicaEpoch {
     pub at: TopicIdPartition,

@@ -43,7 +43,7 @@ pub struct KafkaMetadata {
     /// Since Kafka 3.7.
     pub controllers: BTreeMap<BrokerId, RegisterControllerRecord>,
     pub topics: BTreeMap<TopicId, KafkaTopic>,
-    /// Topics that were deleted after the snapshot. Their folders may still exist.
+    /// Topics that were deleted after the snapshot. Their directories may still exist.
     pub removed_topics: BTreeSet<TopicId>,
     /// By type and name of the resource.
     pub configs: BTreeMap<(i8, Str), BTreeMap<Str, Str>>,

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, DirectoryId};
 use super::record::decode;
 use super::{KafkaMetadata, KafkaRecord, Position, Voter};
 
-/// How far the offset of a batch behind damage may be ahead for it to count as one.
+/// How far the offset of a batch behind corruption may be ahead for it to count as one.
 const OFFSETS_BEHIND_CORRUPTION: i64 = 1 << 24;
 /// How many such batches are checked. Each check may read the rest of the file.
 const CHECKS_BEHIND_CORRUPTION: usize = 16;
@@ -51,7 +51,7 @@ impl LogReader {
     /// copies the rest of what `kafka-storage format` wrote into the log.
     ///
     /// # Errors
-    /// The file is damaged, cut off or too new.
+    /// The file is corrupt, truncated or too new.
     pub fn read_snapshot(&mut self, position: Position, file: impl Read) -> Result<(), ReadError> {
         let mut batches = Batches { file, byte: 0 };
         let (mut next_offset, mut has_footer) = (0, false);
@@ -79,7 +79,7 @@ impl LogReader {
     /// Reads a segment, without what the snapshot has. Returns the bytes of a torn end.
     ///
     /// # Errors
-    /// The file is damaged, cut off or too new, or records before it are missing.
+    /// The file is corrupt, truncated or too new, or records before it are missing.
     pub fn read_segment(&mut self, file: impl Read, end: SegmentEnd) -> Result<usize, ReadError> {
         let mut batches = Batches { file, byte: 0 };
         let mut next_offset = None;
@@ -190,7 +190,7 @@ fn check_offset(batch: &RecordBatch, expected: i64) -> Result<(), String> {
     }
 }
 
-/// Whether a whole batch follows an invalid one. Then that is damage, and not the end of a write.
+/// Whether a whole batch follows an invalid one. Then that is corruption, and not the end of a write.
 fn has_later_batch(rest: &Bytes, next_offset: i64) -> bool {
     let is_near = |header: BatchHeader| {
         header.base_offset.checked_sub(next_offset).is_some_and(|ahead| (1..OFFSETS_BEHIND_CORRUPTION).contains(&ahead))

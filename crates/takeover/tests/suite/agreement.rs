@@ -21,7 +21,7 @@ fn barrier(own: Report, kafka: &KafkaMetadata) -> Barrier {
     Barrier::new(own, [1, 5, 6].map(BrokerId).into(), &imported(kafka).0, taken_over, None)
 }
 
-/// The answer to the last report.
+/// The response to the last report.
 fn on_report(barrier: &mut Barrier, reports: impl IntoIterator<Item = Report>) -> Decision {
     reports.into_iter().map(|report| barrier.on_report(NOW, report)).fold(None, |_, decision| Some(decision)).unwrap()
 }

@@ -12,7 +12,7 @@ use super::rules::{CallDecision, DiskCall, decide};
 /// How often waiting calls are checked.
 const TICK: Timespec = Timespec { tv_sec: 0, tv_nsec: 2_000_000 };
 
-/// An intercepted call that has not been answered.
+/// An intercepted call that has not received a response.
 struct InterceptedCall {
     id: u64,
     call: DiskCall,
@@ -21,7 +21,7 @@ struct InterceptedCall {
     counted: bool,
 }
 
-/// Answers the intercepted calls of a process until it has ended.
+/// Responds to the intercepted calls of a process until it has ended.
 pub(super) fn run(listener: &OwnedFd, shared: &DiskState) {
     let mut pending: Vec<InterceptedCall> = Vec::new();
     loop {

@@ -4,7 +4,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::wait_until;
 
-/// Stops a process as a power cut does: it answers nobody any more, although its disk may still be
+/// Stops a process as a power cut does: it no longer responds, although its disk may still be
 /// working on a flush. Sends SIGSTOP and waits until each thread has stopped or is in a system
 /// call, from which it cannot return before it is continued.
 ///

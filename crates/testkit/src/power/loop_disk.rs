@@ -68,7 +68,7 @@ impl LoopDisk {
         run(Command::new("umount").arg(&self.mount));
         self.is_mounted = false;
         // The device is detached after its last unmount. Mounting the image before that would
-        // damage the file system.
+        // corrupt the file system.
         wait_until("the loop device to be detached", Duration::from_secs(30), || {
             let attached = Command::new("losetup").arg("--associated").arg(&self.image).output();
             attached.expect("losetup can be started").stdout.is_empty()

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 
 use super::LoopDisk;
 
-/// The folder in which the [`LoopDisk`]s of a test are mounted.
+/// The directory in which the [`LoopDisk`]s of a test are mounted.
 ///
 /// It is a mount point with shared propagation. Nodes run in copies of this mount namespace, and
 /// without that a disk would stay mounted in them after it is unmounted here.
@@ -17,7 +17,7 @@ pub struct LoopDisks {
 }
 
 impl LoopDisks {
-    /// Creates and mounts the folder, without any disks.
+    /// Creates and mounts the directory, without any disks.
     pub fn new() -> LoopDisks {
         let directory =
             tempfile::Builder::new().prefix("raftsman-disks-").tempdir().expect("a temporary folder is made");
@@ -34,7 +34,7 @@ impl LoopDisks {
         LoopDisk::format(&self.images.join(name), self.mounts.join(name), size_bytes)
     }
 
-    /// A folder that is not on any of the disks, so that no power cut affects it.
+    /// A directory that is not on any of the disks, so that no power cut affects it.
     pub fn outside(&self) -> &Path {
         &self.images
     }

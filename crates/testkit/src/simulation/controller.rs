@@ -20,7 +20,7 @@ use super::raft::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 pub(crate) const CLUSTER_ID: &str = "simulated";
 /// How many applied entries are kept for watchers that are a little behind.
 const MAX_TAIL: usize = 200;
-/// A controller steps aside when its store has not answered for this long. It is twice the longest
+/// A controller steps aside when its store has not responded for this long. It is twice the longest
 /// election timeout, as in the product.
 const STORE_SILENCE: Duration = Duration::from_millis(800);
 /// The interval between two checks of a store that is syncing.
@@ -49,7 +49,7 @@ pub(crate) struct ControllerProcess {
     syncing_since: Option<MonotonicTime>,
     /// Whether the disk completes no sync.
     stalled: bool,
-    /// The store has not answered for [`STORE_SILENCE`]: this controller neither leads nor feeds
+    /// The store has not responded for [`STORE_SILENCE`]: this controller neither leads nor feeds
     /// watchers.
     steps_aside: bool,
     effects: Vec<Effect>,
@@ -340,7 +340,7 @@ impl ControllerProcess {
     }
 
     /// Does what `Quorum::watch_store` does in the product: a controller whose store does not
-    /// answer steps aside.
+    /// respond steps aside.
     fn watch_store(&mut self, env: &mut Environment) {
         let now = self.now();
         let steps_aside = self.syncing_since.is_some_and(|since| now.since(since) > STORE_SILENCE);

@@ -102,7 +102,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(())
     }
 
-    /// Whether the backup is damaged, or has records that the log has lost or compaction has removed.
+    /// Whether the backup is corrupt, or has records that the log has lost or compaction has removed.
     pub(super) async fn needs_replacement(&mut self) -> Result<bool, CopyError> {
         if self.copier.replacement.is_some() || self.copier.is_corrupt || !self.local.continues_remote {
             return Ok(true);

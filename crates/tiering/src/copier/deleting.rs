@@ -13,11 +13,11 @@ use crate::manifest::{Manifest, Piece, Retired, epoch_in, lacks_writer_id, manif
 use crate::object::load_page;
 use crate::policy::millis;
 
-/// The longest wait before a folder is searched for orphans. Leaders that change often, as during
-/// an upgrade, then do not list all their folders each time.
+/// The longest wait before an object prefix is searched for orphans. Leaders that change often, as during
+/// an upgrade, then do not list all their object prefixes each time.
 const ORPHANS_WAIT_MS: i64 = 600_000;
 
-/// Pieces below the committed start that could not be retired, because the bucket refuses writes.
+/// Pieces below the committed start that could not be retired, because the bucket rejects writes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Expired {
     pub below: Offset,
@@ -122,7 +122,7 @@ impl<L: Leader> Round<'_, L> {
     }
 
     /// A successor of the committed manifest without pieces. If that manifest may be lost, the
-    /// folder's objects are retired instead, because earlier backups still refer to them.
+    /// objects under the prefix are retired instead, because earlier backups still refer to them.
     pub(super) async fn retire_everything(&mut self) -> Result<Manifest, CopyError> {
         let retired = if self.copier.is_corrupt {
             let objects = self.removable(self.list_objects().await?);
@@ -136,7 +136,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(Manifest { retired, compacted_upto: self.local.compacted_upto, ..Manifest::default() })
     }
 
-    /// The objects in the folder that any leader has written.
+    /// The objects under the object prefix that any leader has written.
     pub(super) async fn list_objects(&self) -> Result<BTreeSet<String>, CopyError> {
         let (keys, prefix) = (self.leader.bucket().list(self.copier.prefix.path()).await?, self.key(""));
         let objects = keys.iter().filter_map(|key| key.strip_prefix(&prefix));

@@ -55,7 +55,7 @@ impl<L: Leader> Round<'_, L> {
             }
         }
         let committed = self.commit_manifest(manifest, RemoteLog { start, ..self.log.clone() }).await;
-        // A full bucket refuses the manifest. The committed start alone then releases the pieces.
+        // A full bucket rejects the manifest. The committed start alone then releases the pieces.
         if matches!(committed, Err(CopyError::Bucket(_))) {
             if start > self.log.start {
                 self.commit(RemoteLog { start, ..self.log.clone() }).await?;

@@ -34,7 +34,7 @@ pub struct Copier {
     digest: Option<Digest>,
     /// Objects that were retired until this time have been deleted.
     deleted_through_ms: i64,
-    /// Since when the folder may have objects that no manifest lists.
+    /// Since when the object prefix may have objects that no manifest lists.
     has_orphans_since: Option<WallTime>,
     /// The number of the last backup interval, counted from 1970, whose copy is complete.
     backed_up: Option<i64>,
@@ -47,9 +47,9 @@ pub struct Copier {
     expired: Option<Expired>,
     /// The committed manifest, and the metadata version at which this copier first read it.
     first_read: Option<(Option<Arc<str>>, u64)>,
-    /// The committed manifest, or an object that it lists, is lost or damaged.
+    /// The committed manifest, or an object that it lists, is lost or corrupt.
     is_corrupt: bool,
-    /// Whether the folder has been searched for a manifest that is newer than the metadata.
+    /// Whether the object prefix has been searched for a manifest that is newer than the metadata.
     has_searched: bool,
 }
 
@@ -174,13 +174,13 @@ impl<L: Leader> Round<'_, L> {
         }
         // Also after a failure, because only deleting frees a full bucket.
         match (changed, self.delete_unused().await) {
-            // A store that refuses deletions must not hold up copying. The last round reports the error.
+            // A store that rejects deletions must not hold up copying. The last round reports the error.
             (Ok(Progress::More), Err(CopyError::Bucket(BucketError::Failed(_)))) => Ok(Progress::More),
             (changed, deleted) => changed.and_then(|progress| deleted.map(|()| progress)),
         }
     }
 
-    /// The metadata knows of a folder before it has objects, so that they go with the topic.
+    /// The metadata knows of an object prefix before it has objects, so that they go with the topic.
     async fn create(&mut self, usage: RemoteLogUse) -> Result<Progress, CopyError> {
         let mut log = empty_log(usage, self.local.start);
         if self.local.start < self.local.end {
@@ -216,7 +216,7 @@ impl<L: Leader> Round<'_, L> {
         Ok(Progress::More)
     }
 
-    /// Empties the folder of a partition that is neither tiered nor backed up any more.
+    /// Empties the object prefix of a partition that is neither tiered nor backed up any more.
     async fn dissolve(&mut self) -> Result<Progress, CopyError> {
         self.delete_unused().await?;
         if !self.local.policy.keeps_objects && self.digest().await?.retired.is_none() {

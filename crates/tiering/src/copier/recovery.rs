@@ -12,7 +12,7 @@ use crate::object::load_manifest;
 use crate::{BucketError, StoredLog};
 
 impl<L: Leader> Round<'_, L> {
-    /// Commits the newest usable manifest in the folder, if the committed one is lost or ends below
+    /// Commits the newest usable manifest under the object prefix, if the committed one is lost or ends below
     /// the local log. Returns whether there was one.
     pub(super) async fn recover(&mut self) -> Result<bool, CopyError> {
         let has_gap = self.log.next_offset() < self.local.start;

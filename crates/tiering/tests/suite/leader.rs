@@ -35,7 +35,7 @@ pub struct State {
     pub is_compacted: bool,
     pub has_backups: bool,
     pub is_paused: bool,
-    /// Whether the bucket refuses writes.
+    /// Whether the bucket rejects writes.
     pub is_full: bool,
     pub rejects_deletes: bool,
     pub bytes: u64,

@@ -115,7 +115,7 @@ fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
     entries.into_iter().map(|entry| format!("\t{entry}")).collect::<Vec<_>>().join("\n")
 }
 
-/// Puts Kafka's words before the cluster's refusal, and the remedy after it.
+/// Puts Kafka's words before the cluster's rejection, and the remedy after it.
 pub(super) fn explained(failure: Failure) -> Failure {
     let Failure::Client(error) = &failure else { return failure };
     let remedy = match error.code() {

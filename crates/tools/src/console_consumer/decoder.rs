@@ -46,7 +46,7 @@ impl Decoder {
     /// Fetches the schemas that [`show`](Decoder::show) needs for these parts of a record.
     ///
     /// # Errors
-    /// The registry gives no answer about a schema. That is not the fault of the record.
+    /// The registry does not respond to a request about a schema. That is not the fault of the record.
     pub async fn fetch(&mut self, record: &ConsumerRecord, parts: impl Iterator<Item = Part>) -> Result<(), Failure> {
         if self.cached_bytes > MAX_CACHED_BYTES {
             (self.schemas, self.cached_bytes) = (BTreeMap::new(), 0);

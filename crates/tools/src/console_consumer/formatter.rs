@@ -56,7 +56,7 @@ impl Formatter {
     /// Fetches the schemas that [`format`](Formatter::format) needs for a record.
     ///
     /// # Errors
-    /// The registry gives no answer. Skipping the record would lose one that is intact.
+    /// The registry does not respond. Skipping the record would lose one that is intact.
     pub async fn prepare(&mut self, record: &ConsumerRecord) -> Result<(), Failure> {
         let Formatter::Columns(columns) = self else { return Ok(()) };
         let printed = [columns.key.then_some(Part::Key), columns.value.then_some(Part::Value)];

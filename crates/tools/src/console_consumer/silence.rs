@@ -16,7 +16,7 @@ pub const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a consumer that ends waits for the reason.
 const MAX_SILENCE: Duration = Duration::from_secs(5);
 
-/// Tells once why a consumer prints nothing although every broker answers.
+/// Tells once why a consumer prints nothing although every broker responds.
 pub struct Silence {
     question: Option<Diagnosis>,
     /// The task that looks for the reason while the consumer runs.
@@ -50,7 +50,7 @@ impl Silence {
     pub fn explain(&mut self) {
         let Some(question) = self.question.take() else { return };
         self.search = Some(tokio::spawn(boxed(async move {
-            // A cluster that does not answer is reported elsewhere.
+            // A cluster that does not respond is reported elsewhere.
             if let Ok(Some(reason)) = question.reason().await {
                 complain!("WARN {reason}");
             }

@@ -42,9 +42,9 @@ impl Subscription {
             let options = client.options();
             while !sender.is_closed() {
                 tokio::time::sleep(options.metadata_max_age.max(options.max_retry_backoff)).await;
-                // A cluster that does not answer is reported elsewhere.
+                // A cluster that does not respond is reported elsewhere.
                 let Ok(found) = self.look(&client).await else { continue };
-                // A broker that lags misses new partitions, so a second answer must confirm that
+                // A broker that lags misses new partitions, so a second response must confirm that
                 // one is gone.
                 let is_certain =
                     missing(&known, &found).is_empty() || self.look(&client).await.is_ok_and(|again| again == found);

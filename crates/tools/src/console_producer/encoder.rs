@@ -258,7 +258,7 @@ mod tests {
     const SCHEMA: (&str, &str) = ("value.schema", "\"int\"");
     const USE_LATEST: (&str, &str) = ("use.latest.version", "true");
 
-    /// The choice with the properties that have no effect, or the refusal.
+    /// The choice with the properties that have no effect, or the error.
     fn read(has_keys: bool, values: &[(&str, &str)]) -> String {
         let properties = Properties::of(&[&[("schema.registry.url", "http://a")][..], values].concat());
         match Encoder::new(Format::Avro, &"t".into(), has_keys, &properties) {

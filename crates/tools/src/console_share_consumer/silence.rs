@@ -13,7 +13,7 @@ const MAX_SILENCE: Duration = Duration::from_secs(1);
 
 /// Tells why a share group gets no records although the topic has some.
 pub async fn explain(client: &Client, topic: &str, group: &str) {
-    // A cluster that does not answer is reported elsewhere.
+    // A cluster that does not respond is reported elsewhere.
     if let Ok(Ok(Some(reason))) = tokio::time::timeout(MAX_SILENCE, reason(client, topic, group)).await {
         complain!("WARN {reason}");
     }

@@ -27,7 +27,7 @@ use crate::output::{complain, say};
 use arguments::Action;
 
 /// Runs the command. As in Kafka's tool, only wrong arguments end it with 1, not what the cluster
-/// refuses. A file of offsets that was not applied ends it with 1, too.
+/// rejects. A file of offsets that was not applied ends it with 1, too.
 pub fn run(arguments: &ConsumerGroupsArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     if let Action::ValidateRegex(expression) = &action {

@@ -56,7 +56,7 @@ pub fn dump_offset_index(
 /// Prints a time index and checks each entry against the records of the batch it names.
 ///
 /// # Errors
-/// A file cannot be read, the index is not sane, or the log is damaged where it points to.
+/// A file cannot be read, the index is not sane, or the log is corrupt where it points to.
 pub fn dump_time_index(
     path: &Path,
     arguments: &DumpLogArguments,
@@ -93,7 +93,7 @@ pub fn dump_time_index(
         if offset == base && i > 0 {
             return Ok(());
         }
-        // A linear search, because a damaged index need not be sorted.
+        // A linear search, because a corrupt index need not be sorted.
         let before = offsets.iter().rev().find(|(indexed, _)| *indexed <= offset);
         let start = before.map_or(0, |(_, position)| u64::from(*position));
         match find(&log, start, offset)? {

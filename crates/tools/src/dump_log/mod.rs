@@ -35,8 +35,8 @@ use crate::output::complain;
 /// failure, as in Kafka.
 ///
 /// # Errors
-/// A file cannot be read, or is so damaged that reading on makes no sense. Everything before the
-/// damage is printed.
+/// A file cannot be read, or is so corrupt that reading on makes no sense. Everything before the
+/// corruption is printed.
 pub fn run(arguments: &DumpLogArguments) -> Result<ExitCode, Failure> {
     let decoder = Decoder::chosen(arguments)?;
     let mut out = BufWriter::new(std::io::stdout().lock());

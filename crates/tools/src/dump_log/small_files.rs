@@ -42,7 +42,7 @@ pub fn dump_transaction_index(path: &Path, out: &mut impl Write) -> Result<(), F
     }
 }
 
-/// Prints the producers of a snapshot. A damaged one is reported but is no failure, as in Kafka.
+/// Prints the producers of a snapshot. A corrupt one is reported but is no failure, as in Kafka.
 ///
 /// # Errors
 /// The file cannot be read.

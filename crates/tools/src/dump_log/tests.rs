@@ -1,4 +1,4 @@
-//! What the tool prints of a log and of its damaged copies. That it is what Kafka's prints is shown elsewhere, with
+//! What the tool prints of a log and of its corrupt copies. That it is what Kafka's prints is shown elsewhere, with
 //! Kafka's tool.
 
 use std::path::{Path, PathBuf};

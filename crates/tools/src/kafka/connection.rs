@@ -73,7 +73,7 @@ impl ConnectionArguments {
     /// Connects as `client_id` and does some work.
     ///
     /// # Errors
-    /// No broker answers, or the work fails.
+    /// No broker responds, or the work fails.
     pub fn run<T>(&self, client_id: &str, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
         self.run_within(None, client_id, work)
     }
@@ -81,7 +81,7 @@ impl ConnectionArguments {
     /// As [`run`](ConnectionArguments::run), with a limit for how long each call is tried.
     ///
     /// # Errors
-    /// No broker answers, or the work fails.
+    /// No broker responds, or the work fails.
     pub fn run_within<T>(
         &self,
         limit: Option<Duration>,

@@ -9,7 +9,7 @@ use crate::output::complain;
 /// The offset of each partition at some point; its end if no record is that recent.
 ///
 /// # Errors
-/// A partition does not exist, or its leader does not answer.
+/// A partition does not exist, or its leader does not respond.
 pub async fn log_offsets(
     client: &Client,
     partitions: Vec<TopicPartition>,

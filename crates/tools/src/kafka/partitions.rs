@@ -6,7 +6,7 @@ use crate::failure::Failure;
 /// The partitions that arguments name: `orders` for all of a topic, `orders:0,2` for some.
 ///
 /// # Errors
-/// An argument is malformed, a topic does not exist, or nobody answers.
+/// An argument is malformed, a topic does not exist, or no server responds.
 pub async fn partitions_of(client: &Client, arguments: &[String]) -> Result<Vec<TopicPartition>, Failure> {
     let mut partitions = Vec::new();
     let mut whole = Vec::new();

@@ -23,7 +23,7 @@ struct Controller {
 /// Adds the controller whose server.properties is given as `--command-config`.
 ///
 /// # Errors
-/// The file is not that of a controller that was started, or the cluster refuses.
+/// The file is not that of a controller that was started, or the cluster rejects the request.
 pub fn add(connection: &ConnectionArguments, dry_run: bool) -> Result<ExitCode, Failure> {
     let Some(path) = &connection.command_config else {
         let words =
@@ -75,7 +75,7 @@ impl Controller {
 /// Removes a voter. If no directory id is given, the quorum says which one the controller has.
 ///
 /// # Errors
-/// There is no such voter, or the cluster refuses.
+/// There is no such voter, or the cluster rejects the request.
 pub fn remove(
     connection: &ConnectionArguments,
     node_id: i32,

@@ -46,7 +46,7 @@ pub fn topic_subject(topic: &str, part: Part) -> Subject {
 
 pub fn read_schema_file(path: &Path) -> Result<String, Failure> {
     let shown = path.display();
-    // UTF-16 takes twice the room.
+    // UTF-16 takes twice the space.
     let limit = 2 * MAX_SCHEMA_BYTES;
     let mut bytes = Vec::new();
     File::open(path)

@@ -28,7 +28,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(20);
 
 #[derive(Debug, thiserror::Error)]
 pub enum RegistryError {
-    /// `code` is the answer's `error_code`, or its status if it has none.
+    /// `code` is the response's `error_code`, or its status if it has none.
     #[error("{text}")]
     Rejected { code: u64, text: String },
     /// The registry has the schema, but it cannot be used here.
@@ -60,7 +60,7 @@ impl From<RegistryError> for Failure {
 
 pub struct Servers {
     servers: Vec<Server>,
-    /// The server that answered last, and is asked first.
+    /// The server that responded last, and is asked first.
     current: Cell<usize>,
     retries: u32,
     first_pause: Duration,
@@ -230,7 +230,7 @@ fn split_credentials(url: &str) -> Result<(String, Option<Vec<u8>>), &'static st
 mod tests {
     use super::*;
 
-    /// Each server with its decoded login, or the refusal.
+    /// Each server with its decoded credentials, or the error.
     fn read(urls: &str, others: &[(&str, &str)]) -> String {
         let shown = |Server { http, authorization }: &Server| {
             let auth = authorization.as_ref().map(|value| BASE64_STANDARD.decode(&value["Basic ".len()..]).unwrap());

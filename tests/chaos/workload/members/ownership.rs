@@ -15,7 +15,7 @@ struct OwnedPeriod {
     epoch: i32,
     /// When the member received the assignment.
     from: Duration,
-    /// When the member sent the last request whose answer confirmed its ownership. It certainly
+    /// When the member sent the last request whose response confirmed its ownership. It certainly
     /// owned the partition until then.
     until: Duration,
 }
@@ -38,7 +38,7 @@ pub struct Ownership {
 }
 
 impl Ownership {
-    /// Records the answer to a member's join or heartbeat.
+    /// Records the response to a member's join or heartbeat.
     pub fn renewed(&mut self, before: &Membership, after: &Membership, asked: Duration, responded: Duration) {
         for partition in &before.partitions {
             let is_its = |hold: &&mut OwnedPeriod| hold.member == before.member_id && hold.partition == *partition;
@@ -139,7 +139,7 @@ mod tests {
         }
     }
 
-    /// Builds a history in which members renew their memberships one second apart, with answers
+    /// Builds a history in which members renew their memberships one second apart, with responses
     /// after half a second. A line has the member, its epoch and its partitions, as in `a 3 0,1`,
     /// or says that it was removed.
     fn history(lines: &[&str]) -> Ownership {
@@ -206,7 +206,7 @@ mod tests {
         history.stored(0, 10, at(1), at(2));
         history.found(0, 10, at(2), at(3));
         history.found(1, 0, at(2), at(3));
-        // Asked before the answer to the next one.
+        // Asked before the response to the next one.
         history.stored(0, 20, at(4), at(6));
         history.found(0, 10, at(5), at(7));
         assert_eq!(history.faults(), Vec::<String>::new());

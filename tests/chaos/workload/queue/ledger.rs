@@ -51,7 +51,7 @@ impl Ledger {
         self.holds.entry(record_id).or_default().push(hold);
     }
 
-    /// Records that an acknowledgement was refused.
+    /// Records that an acknowledgement was rejected.
     pub fn rejected(&mut self, record_id: RecordId, hold: &HeldPeriod) {
         self.doubtful.remove(&(record_id, hold.member));
     }

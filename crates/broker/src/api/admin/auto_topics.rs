@@ -12,11 +12,11 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 /// How long a client's request may wait until a topic is created.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The version of the request: the newest without settings in the response.
+/// The CreateTopics version to send. It is the newest version whose response omits the topic configs.
 const CREATE_TOPICS_VERSION: i16 = 4;
 
-/// Creates topics that clients or this broker itself need, and waits until the image contains them. They count against
-/// the caller's quota, which never rejects them. Failures are only logged.
+/// Creates topics that clients or this broker itself need, and waits until the image contains them. The creation is
+/// charged to the caller's quota, but is not rejected if the quota is exceeded. Failures are only logged.
 pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) {
     let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
@@ -38,8 +38,8 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
     }
 }
 
-/// The settings of an automatically created topic: from this broker's `server.properties`, otherwise the controller's.
-/// Topics in which brokers keep their own state have special settings.
+/// Builds the CreateTopics entry for an automatically created topic. Values in this broker's `server.properties` take
+/// precedence over the controller's defaults. Internal topics have their own settings.
 fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
     let is_given = |setting: Setting<i32>| config.raw.contains_key(setting.name());
     let defaults = CreatableTopic {

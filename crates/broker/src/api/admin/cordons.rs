@@ -1,4 +1,4 @@
-//! Which log directories a request may cordon (KIP-1066).
+//! Validates changes to `cordoned.log.dirs` (KIP-1066).
 
 use std::path::PathBuf;
 
@@ -19,8 +19,8 @@ pub(super) struct NewValue<'a> {
     pub value: &'a str,
 }
 
-/// The first rejection among these values, if any. Only a broker knows its own log directories, so it checks them.
-/// Controllers only allow taking directories off the list.
+/// Validates new values of `cordoned.log.dirs`, and returns the first error, if any. A broker checks the value against
+/// its own log directories. A controller does not know the directories, so it only allows uncordoning.
 pub(super) fn rejected<'a>(
     ctx: &Context<impl Node>,
     mut values: impl Iterator<Item = NewValue<'a>>,
@@ -30,7 +30,7 @@ pub(super) fn rejected<'a>(
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {
             return None;
         }
-        // The controller checks this permission too, but the errors below reveal which directories exist.
+        // Authorize before the controller does, because the errors below reveal which directories exist.
         if !ctx.authorizer().is_authorized(
             &node.metadata().load(),
             &ctx.caller,

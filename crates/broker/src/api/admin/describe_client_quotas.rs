@@ -23,7 +23,7 @@ rejectable!(
     DescribeClientQuotasResponse { error_message: Some(CLUSTER_REJECTION.into()), entries: None }
 );
 
-/// Checks the filter and returns what it matches.
+/// Validates the filter and returns the quotas that match it.
 pub async fn handle(
     ctx: &Context,
     request: DescribeClientQuotasRequest,
@@ -59,8 +59,8 @@ fn matching(image: &MetadataImage, filter: &DescribeClientQuotasRequest) -> Vec<
     found.into_iter().map(entry).collect()
 }
 
-/// An entity needs a part for each component. With a strict filter it has no others. As in Kafka,
-/// MATCH_SPECIFIED includes the default.
+/// Whether the entity matches every component of the filter. A strict filter also requires that the entity has no other
+/// entity types. As in Kafka, MATCH_SPECIFIED also matches the default entity.
 fn matches(filter: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
     let parts = entity.parts();
     let has = |component: &ComponentData| {
@@ -76,7 +76,7 @@ fn matches(filter: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
     filter.components.iter().all(has) && (!filter.strict || parts.len() == filter.components.len())
 }
 
-/// Kafka's rules for a filter, with its error messages.
+/// Validates a filter, with the same rules and error messages as Kafka.
 fn check(components: &[ComponentData]) -> Result<(), Outcome> {
     let invalid = |message: String| Err(Outcome::of(ErrorCode::InvalidRequest, message));
     let mut types: BTreeSet<&str> = BTreeSet::new();

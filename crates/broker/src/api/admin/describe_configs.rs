@@ -32,8 +32,7 @@ pub async fn handle(
     let image = ctx.state.metadata().load();
     let synonyms = request.include_synonyms;
     let documentation = request.include_documentation;
-    // The settings of a broker take about 60 KB, but a resource is named in four bytes. So a
-    // repeated resource is not described again.
+    // Duplicate resources are removed to bound the response: four request bytes can return about 60 KB of configs.
     let mut seen = HashSet::new();
     let once = request.resources.into_iter().filter(|r| seen.insert((r.resource_type, r.resource_name.clone())));
     let results = once.map(|resource| {
@@ -122,8 +121,8 @@ impl<S: Node> Description<'_, S> {
         })
     }
 
-    /// The deleted topics that can be undeleted, for `raftsman topics`: by id, each with its name, its numbers of
-    /// partitions and of lost ones, and the times of its deletion and expiry.
+    /// Lists the topics that can be undeleted, for `raftsman topics`. Each entry's name is the topic id. Its value
+    /// holds the topic name, partition count, lost partition count, deletion time and expiry time.
     fn deleted_topics(&self) -> Vec<Entry> {
         let may_describe = |name| self.ctx.permits(Operation::DescribeConfigs, Resource::Topic(name));
         let visible = self.image.deleted_topics.values().filter(|deleted| may_describe(&deleted.topic.name));
@@ -163,7 +162,7 @@ impl<S: Node> Description<'_, S> {
         Ok(described.collect())
     }
 
-    /// As in Kafka, a subscription that does not exist has the defaults.
+    /// Describes a client metrics subscription. As in Kafka, a subscription that does not exist has the defaults.
     fn client_metrics(&self, name: &str) -> Result<Vec<Entry>, Outcome> {
         if name.is_empty() {
             return Err(invalid("Client metrics subscription name must not be empty".to_owned()));
@@ -217,7 +216,7 @@ impl<S: Node> Description<'_, S> {
     }
 
     fn log_levels(&self) -> Vec<Entry> {
-        /// Kafka's code for values that are log levels.
+        /// Kafka's config source DYNAMIC_BROKER_LOGGER_CONFIG.
         const LOG_LEVEL: i8 = 6;
         let levels = self.ctx.state.config().loggers.levels().into_iter().filter(|(name, _)| self.wants(name));
         let entry = |(name, level): (&'static str, LogLevel)| Entry {
@@ -229,7 +228,7 @@ impl<S: Node> Description<'_, S> {
         levels.map(entry).collect()
     }
 
-    /// The dynamic settings that apply to all brokers. They are described for an empty broker name.
+    /// Describes the cluster-wide dynamic broker configs, which clients request with an empty broker name.
     fn cluster_defaults(&self) -> Vec<Entry> {
         let Some(settings) = self.image.configs.get(&ConfigResource::cluster()) else { return Vec::new() };
         let described = settings.keys().filter(|name| self.wants(name)).map(|name| {
@@ -242,8 +241,8 @@ impl<S: Node> Description<'_, S> {
         described.collect()
     }
 
-    /// A setting with its value in force and the layers that set it. As in Kafka, values of unknown
-    /// settings are hidden, because they may be secrets.
+    /// Builds the response entry for a setting from its effective value, with `layers` as its synonyms. As in Kafka,
+    /// values of unknown settings are hidden, because they may be secrets.
     fn entry(
         &self,
         name: Str,
@@ -265,7 +264,7 @@ impl<S: Node> Description<'_, S> {
             value: value.and_then(shown),
             read_only: key.is_none_or(|key| key.update == ConfigUpdate::AtStart),
             config_source: source.code(),
-            // The only information about a value's source in version 0.
+            // Version 0 has `is_default` instead of `config_source`.
             is_default: self.version == 0 && source == ConfigSource::DefaultConfig,
             is_sensitive,
             synonyms: if self.synonyms { layers.into_iter().map(synonym).collect() } else { Vec::new() },
@@ -275,8 +274,7 @@ impl<S: Node> Description<'_, S> {
     }
 }
 
-/// The table's row for a broker setting. For a setting of a single listener, the row of the general
-/// setting.
+/// Looks up the definition of a broker setting. A name with a listener prefix resolves to the unprefixed setting.
 fn key_of(name: &str) -> Option<&'static ConfigKey> {
     ConfigKey::of_node(name).or_else(|| ConfigKey::overridden(name))
 }

@@ -17,7 +17,7 @@ use raftsman_replica::DirectoryDescription;
 
 rejectable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
 
-/// Describes every directory, even those without any of the replicas.
+/// Describes every log directory, including those that hold none of the requested replicas.
 pub async fn handle(
     ctx: &Context,
     request: DescribeLogDirsRequest,
@@ -30,7 +30,7 @@ pub async fn handle(
     Ok(DescribeLogDirsResponse { results: directories.iter().map(describe).collect(), ..Default::default() })
 }
 
-/// The partitions that are asked for, without those of unknown topics.
+/// Resolves the requested partitions to topic ids, and skips unknown topics.
 fn resolve(image: &MetadataImage, topics: &[DescribableLogDirTopic]) -> HashSet<TopicIdPartition> {
     let known = topics.iter().filter_map(|asked| Some((image.topic_by_name(&asked.topic)?.id, &asked.partitions)));
     known

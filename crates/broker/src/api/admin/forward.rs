@@ -29,18 +29,18 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     /// Builds the response from `results`, which has one result for each item of the request, in order.
     fn build_response(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
-    /// The error if this node rejects the request without forwarding it.
+    /// Returns an error if this node rejects the request itself, or `None` if the request should be forwarded.
     fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         None
     }
 
-    /// The request in the form for controllers of earlier versions, if there is one.
+    /// Converts the request to the format that older controllers understand. Returns `None` if it has no such format.
     fn released_form(&self, _version: i16) -> Option<Operation> {
         None
     }
 }
 
-/// The error, with its reason, of a request or one of its items.
+/// The error code and message for a request or for one of its items.
 #[derive(Debug, Clone)]
 pub(crate) struct Outcome {
     pub(crate) code: ErrorCode,

@@ -75,14 +75,14 @@ macro_rules! with_forwarded {
 
 pub(in crate::api) use with_forwarded;
 
-/// From this version on clients know TOPIC_DELETION_DISABLED.
+/// The first DeleteTopics version that supports TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;
-/// The timeout of requests that have no field for it.
+/// The timeout for forwarded requests that have no timeout field.
 pub(in crate::api) const TIMEOUT_MS: i32 = 30_000;
 
 pub(super) type Results<'a> = &'a mut dyn Iterator<Item = OperationResult>;
 
-/// The next result's code and message.
+/// Returns the error code and message of the next result, or UNKNOWN_SERVER_ERROR if no result is left.
 pub(in crate::api) fn next(results: Results<'_>) -> (i16, Option<Str>) {
     results.next().map_or((ErrorCode::UnknownServerError.code(), None), outcome)
 }
@@ -97,8 +97,7 @@ impl Forwarded for CreateTopicsRequest {
         self.timeout_ms
     }
 
-    /// The number of partitions is left out. That tells clients that there are no settings in the
-    /// response either.
+    /// Builds a response without partition counts, which tells clients that it has no topic configs either.
     fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
         let topics = self.topics.iter().zip(results).map(|(topic, result)| {
             let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();
@@ -127,7 +126,8 @@ impl Forwarded for DeleteTopicsRequest {
         DeleteTopicsResponse { responses: responses.collect(), ..Default::default() }
     }
 
-    /// Deletion can be disabled in this broker's file, as well as in the controllers' files.
+    /// Rejects the request if this node has `delete.topic.enable=false`, or if it would delete the schema registry's
+    /// topic. The controller also checks its own `delete.topic.enable`.
     fn forbidden(&self, ctx: &Context<impl Node>, version: i16) -> Option<Outcome> {
         let is_known = version >= DELETION_DISABLED_FROM;
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
@@ -315,7 +315,7 @@ impl Forwarded for ElectLeadersRequest {
             partition_result: topic.partitions.iter().map(partition).collect(),
         });
         ElectLeadersResponse {
-            // Version 0 only has errors of partitions.
+            // Version 0 has no top-level error code, only per-partition errors.
             error_code: if version == 0 { 0 } else { error_code },
             replica_election_results: topics.collect(),
             ..Default::default()

@@ -84,7 +84,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
     Ok(())
 }
 
-/// Checks that log levels are changed on the broker that they belong to.
+/// Checks that the resource name is this node's id, because each node manages only its own log levels.
 pub(super) fn check_own_id(ctx: &Context<impl Node>, name: &str) -> Result<(), Outcome> {
     let own = ctx.state.config().node_id;
     match name == own.to_string() {

@@ -1,5 +1,4 @@
-//! Converts requests to the form for controllers of earlier versions (`Administer`). One of them
-//! may be active during an upgrade.
+//! Converts requests to the `Administer` format of older controllers, which may be active during a rolling upgrade.
 
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;

@@ -28,7 +28,8 @@ pub(super) fn rejected_partitions(ctx: &Context<impl Node>, request: &CreatePart
     rejected(ctx, is_named, ErrorCode::PolicyViolation, "needs exactly one partition")
 }
 
-/// Checks an AlterConfigs request. It must include `cleanup.policy`, because it deletes the settings that it omits.
+/// Rejects an AlterConfigs request for the schemas topic unless it sets `cleanup.policy=compact`. Omitting the setting
+/// is rejected too, because AlterConfigs deletes omitted settings.
 pub(super) fn check_config_replacement(ctx: &Context<impl Node>, request: &AlterConfigsRequest) -> Option<Outcome> {
     let mut resources = request.resources.iter().filter(|it| is_topic(it.resource_type, &it.resource_name));
     let is_harmful = resources.any(|resource| {

@@ -1,5 +1,5 @@
-//! Creates topics for parts of the broker without a controller client: the internal topics of Kafka
-//! Streams applications, for the member that needs them, and `_schemas`.
+//! Creates topics on behalf of broker components that have no controller client. These topics are `_schemas` and the
+//! internal topics that members of streams groups need.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -86,8 +86,8 @@ fn api_version(key: ApiKey, min_version: i16, max_version: i16) -> ApiVersion {
     ApiVersion { api_key: key.code(), min_version, max_version }
 }
 
-/// Whether the name or version of a client follows Kafka's rule: letters, digits, `-` and `.`, but
-/// the last two not at the ends.
+/// Whether a client software name or version is valid. As in Kafka, it may contain letters, digits, `-` and `.`, and
+/// must start and end with a letter or digit.
 fn is_software_name(name: &str) -> bool {
     let inner = |b: u8| b.is_ascii_alphanumeric() || b == b'-' || b == b'.';
     let ends = |b: Option<&u8>| b.is_some_and(u8::is_ascii_alphanumeric);

@@ -1,4 +1,4 @@
-//! DescribeCluster (key 60, KIP-700): the cluster's id, its brokers, and where to send changes.
+//! DescribeCluster (key 60, KIP-700): the cluster's id, its brokers, and the broker that admin requests should go to.
 
 use raftsman_metadata::{BrokerRegistration, Listener};
 use raftsman_protocol::Str;

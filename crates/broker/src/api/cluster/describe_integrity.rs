@@ -1,4 +1,5 @@
-//! DescribeIntegrity: the corruption that this broker knows of, its quarantine and its last scrub.
+//! DescribeIntegrity: reports this broker's known corruption, its quarantined data and its last background integrity
+//! check (scrub).
 
 use std::cmp::Reverse;
 use std::time::Duration;

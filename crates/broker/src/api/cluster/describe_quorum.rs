@@ -24,7 +24,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 rejectable!(DescribeQuorumRequest, Cluster, DescribeQuorumResponse { error_message: Some(CLUSTER_REJECTION.into()) });
 
-/// Asks the active controller, because the others do not know the members' progress.
+/// Gets the quorum's state from the active controller, because only that controller knows each member's progress.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeQuorumRequest,
@@ -37,8 +37,8 @@ pub async fn handle(
         Ok(quorum) => quorum,
         Err(error) => return Ok(rejected(error.error_code(), error.to_string())),
     };
-    // The client's next Metadata request then gets a current view. A node that lags still responds,
-    // because operators use this request to investigate lag.
+    // Wait for this node to catch up, so that the client's next Metadata request sees current metadata. Respond even if
+    // the wait times out, because operators use this request to investigate lag.
     ctx.state.metadata().wait_for_version(quorum.metadata_version, CATCH_UP_TIMEOUT).await;
     let image = ctx.state.metadata().load();
     let mut partition = DescribedQuorumPartition {
@@ -79,7 +79,7 @@ fn asks_for_metadata(request: &DescribeQuorumRequest) -> bool {
     topic.topic_name == METADATA_TOPIC && partition.partition_index == 0
 }
 
-/// Only the metadata has a quorum. All other partitions get an error.
+/// Builds a response with UNKNOWN_TOPIC_OR_PARTITION for each requested partition. Only the metadata log has a quorum.
 fn unknown_partitions(request: DescribeQuorumRequest) -> DescribeQuorumResponse {
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| DescribedQuorumPartition {
@@ -103,8 +103,8 @@ fn describe(quorum: &DescribeQuorumReply, now_ms: i64) -> DescribedQuorumPartiti
     }
 }
 
-/// The progress of a controller. Offsets are versions of the metadata, because Raft's indexes also
-/// count entries without metadata.
+/// Describes a controller's replication progress. Offsets are reported as metadata versions rather than Raft indexes,
+/// because Raft indexes also count entries without metadata.
 fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {
     let is_active = |member: &QuorumMember| Some(member.node_id) == quorum.active_controller;
     let active = quorum.members.iter().find(|member| is_active(member));
@@ -135,7 +135,8 @@ fn version(version: u64) -> i64 {
     i64::try_from(version).unwrap_or(i64::MAX)
 }
 
-/// The metadata version in which the controller became active. It rises with every new leader.
+/// Returns the leader epoch to report: the metadata version at which the active controller took over. Like an epoch, it
+/// increases with every new leader.
 fn leader_epoch(image: &MetadataImage) -> i32 {
     let active_since = image.controller.map_or(0, |(_, since)| since);
     i32::try_from(active_since).unwrap_or(i32::MAX)
@@ -158,8 +159,8 @@ fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<Replica
     observers
 }
 
-/// Whether a controller without a vote has been silent for so long that it is probably gone for
-/// good. The limit is Kafka's.
+/// Whether a non-voting controller has been unresponsive for too long to be listed as an observer. Kafka uses the same
+/// timeout.
 fn is_forgotten(member: &QuorumMember, quorum: &DescribeQuorumReply) -> bool {
     const FORGOTTEN_AFTER_MS: u64 = 300_000;
     Some(member.node_id) != quorum.active_controller

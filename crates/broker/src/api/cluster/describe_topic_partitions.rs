@@ -18,7 +18,7 @@ use crate::api::cluster_view::{ClusterView, node_ids};
 use crate::api::metadata_lag::await_new_topics;
 use crate::api::{CloseReason, Context};
 
-/// `max.request.partition.size.limit`.
+/// The maximum number of partitions in a response (`max.request.partition.size.limit` in Kafka).
 const MAX_PARTITIONS: usize = 2000;
 
 /// Responds from the cached image, after waiting for newly created topics to appear in it. Topics are sorted by name.
@@ -51,7 +51,7 @@ pub async fn handle(
     Ok(DescribeTopicPartitionsResponse { topics: page.topics, next_cursor: page.next, ..Default::default() })
 }
 
-/// A page of the response while it is filled.
+/// A response page that is being built.
 struct Page<'a> {
     ctx: &'a Context,
     view: ClusterView<'a>,
@@ -61,7 +61,7 @@ struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Adds a topic, starting with one of its partitions. Returns false once the page is full.
+    /// Adds a topic's partitions to the page, starting at index `first`. Returns false once the page is full.
     fn add(&mut self, image: &MetadataImage, name: &Str, first: i32, asked_all: bool) -> bool {
         let resource = Resource::Topic(name);
         let may = match asked_all {
@@ -74,7 +74,7 @@ impl Page<'_> {
             true => ErrorCode::UnknownTopicOrPartition,
         };
         let Some(topic) = image.topic_by_name(name).filter(|_| may) else {
-            // In a list of all topics, deleted and hidden ones are simply left out.
+            // If the client asked for all topics, deleted and unauthorized topics are omitted without an error.
             if !asked_all {
                 self.topics.push(Topic {
                     error_code: code.code(),

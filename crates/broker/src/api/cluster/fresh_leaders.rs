@@ -10,17 +10,17 @@ use crate::api::Context;
 
 /// A metadata request counts as a refresh if its connection is at least this old.
 const MIN_REFRESH_CONNECTION_AGE: Duration = Duration::from_secs(1);
-/// How long a refresh waits for this broker to notice the loss of a leader that the client has
-/// already noticed. A killed process needs some tens of milliseconds to close its connections.
+/// How long a metadata refresh waits for this broker to notice the loss of a leader that the client has already
+/// noticed. A killed process needs some tens of milliseconds to close its connections.
 const LOSS_DETECTION_WAIT: Duration = Duration::from_millis(40);
-/// How long a refresh may wait for the next leader if this broker has lost the last one as well.
+/// How long a metadata refresh may wait for a new leader if this broker also lost its connection to the old leader.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
-/// Delays the metadata for a client that asks about these topics again.
+/// Returns the image for a client's metadata refresh, after briefly waiting for failed leaders to be replaced.
 ///
 /// Usually such a client has just lost a leader, and asks faster than a new one can be elected. If the response still
-/// names the old leader, librdkafka does not ask again for a second. So the response waits, for a limited time, until a
-/// leader that this broker has also lost is replaced.
+/// names the old leader, librdkafka does not ask again for a second. So the response waits, for a limited time, until
+/// any leader that this broker cannot reach either is replaced.
 pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, TopicId)]) -> Arc<MetadataImage> {
     let mut images = ctx.state.metadata.subscribe();
     let mut image = images.borrow_and_update().clone();

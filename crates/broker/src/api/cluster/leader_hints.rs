@@ -26,8 +26,8 @@ pub struct Endpoint {
 }
 
 impl<'a> LeaderHints<'a> {
-    /// Starts without hints. If not `wanted`, there will be none, because the response's version
-    /// has no field for them.
+    /// Creates an empty set of hints. `wanted` is false if the response version has no field for hints, and then none
+    /// are collected.
     pub fn new(ctx: &'a Context, image: &'a MetadataImage, wanted: bool) -> LeaderHints<'a> {
         let this_broker = ctx.state.config.node_id;
         LeaderHints { image, listener: &ctx.peer.listener, this_broker, wanted, leaders: BTreeMap::new() }
@@ -44,7 +44,7 @@ impl<'a> LeaderHints<'a> {
         Some((leader, partition.leader_epoch))
     }
 
-    /// The addresses of all leaders that were hinted at.
+    /// Returns the addresses of all leaders that `leader_of` has returned.
     pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> + '_ {
         self.leaders.values().filter_map(|broker| {
             let listener = broker.listener(self.listener)?;

@@ -24,7 +24,7 @@ const LISTENER_NOT_FOUND_FROM: i16 = 6;
 /// From this version on a topic's name may be null in responses.
 const NULL_NAME_FROM: i16 = 12;
 
-/// Responds from the cached image. Waits for topics that it creates and for new ones.
+/// Responds from the cached image, after waiting for auto-created and other new topics to appear in it.
 pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, CloseReason> {
     let wanted = request.topics.filter(|topics| version > 0 || !topics.is_empty());
     let named = wanted.iter().flatten().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
@@ -96,10 +96,10 @@ fn may_create(ctx: &Context, name: &str) -> bool {
     ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
-/// The brokers that a client can use, and those that were lost a moment ago. librdkafka removes a broker that is not
-/// listed while it still moves its partitions to new leaders, and those partitions then wait almost a second for the
-/// next response. A broker that stops in a controlled way is left out immediately, because its leaderships have already
-/// moved.
+/// Lists the live brokers, and those that failed within `LISTED_AFTER_LOSS`. If a failed broker were omitted
+/// immediately, librdkafka would remove it while still moving its partitions to new leaders, which stalls those
+/// partitions for almost a second. After a controlled shutdown a broker is omitted immediately, because its leaderships
+/// have already moved.
 fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker> {
     let just_lost = |id| ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS);
     view.brokers()
@@ -113,7 +113,7 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker>
         .collect()
 }
 
-/// How long a lost broker remains in the list of brokers. No partition names it as leader.
+/// How long Metadata responses still list a failed broker. The broker is not reported as any partition's leader.
 const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 
 /// Describes topics to one client.
@@ -127,7 +127,7 @@ struct TopicDescriber<'a> {
 }
 
 impl TopicDescriber<'_> {
-    /// Describes a topic in the list of all topics. `None` if the client may not see it.
+    /// Describes a topic for a request that asks for all topics. Returns `None` if the client may not describe it.
     fn describe_if_visible(&self, topic: &TopicImage) -> Option<MetadataResponseTopic> {
         self.ctx.permits(Operation::Describe, Resource::Topic(&topic.name)).then(|| self.describe(topic))
     }

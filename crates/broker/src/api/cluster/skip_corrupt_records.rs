@@ -1,4 +1,4 @@
-//! SkipCorruptRecords: gives up the records of this broker's replica that have no intact copy.
+//! SkipCorruptRecords: makes this broker's replica skip corrupt records of which no intact copy exists.
 
 use raftsman_protocol::messages::skip_corrupt_records::{
     SkipCorruptRecordsRequest, SkipCorruptRecordsResponse, SkippedRange,

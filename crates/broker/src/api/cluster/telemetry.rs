@@ -14,7 +14,7 @@ use raftsman_types::{ErrorCode, Uuid};
 use crate::api::{CloseReason, Context};
 use crate::telemetry::{MAX_REPORT_BYTES, ReportingClient, Subscription};
 
-/// The codecs that reports may use, the best first.
+/// The compression types that clients may use to push metrics, in order of preference.
 const CODECS: [Compression; 4] = [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
 
 /// Returns the client's metrics subscription, and assigns a client instance id if the client has none.
@@ -32,7 +32,7 @@ pub async fn subscriptions(
         accepted_compression_types: CODECS.iter().map(|codec| codec.id().cast_signed()).collect(),
         push_interval_ms: wanted.interval.as_millis() as i32,
         telemetry_max_bytes: MAX_REPORT_BYTES as i32,
-        // Prometheus wants sums since the start, not since the last report.
+        // Prometheus expects cumulative values rather than deltas.
         delta_temporality: false,
         requested_metrics: wanted.metrics.iter().map(|name| Str::copy_from(name)).collect(),
         ..Default::default()

@@ -1,4 +1,4 @@
-//! VerifyReplicas: scrubs the next segments of some replicas, for `raftsman verify`.
+//! VerifyReplicas: checks the integrity of the next segments of some replicas, for `raftsman verify`.
 
 use raftsman_protocol::messages::verify_replicas::{
     VerifiableReplica, VerifiedReplica, VerifyReplicasRequest, VerifyReplicasResponse,
@@ -10,7 +10,7 @@ use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
 
 const MAX_REPLICAS: usize = 1000;
-/// The lowest rate limit, so that one segment cannot occupy a thread for days.
+/// The lowest rate limit that a request may set, so that verifying one segment cannot occupy a thread for days.
 const MIN_BYTES_PER_SECOND: u64 = 1_000_000;
 
 rejectable!(VerifyReplicasRequest, Cluster, VerifyReplicasResponse {});

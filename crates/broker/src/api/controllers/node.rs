@@ -10,7 +10,7 @@ use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
 
-/// A controller as Kafka's clients see it.
+/// The state that a controller needs to serve Kafka protocol requests.
 pub struct ControllerNode {
     config: BrokerConfig,
     metadata: MetadataCache,
@@ -19,8 +19,8 @@ pub struct ControllerNode {
 }
 
 impl ControllerNode {
-    /// `metadata` receives the images that the controller has applied. `config.controller_endpoints` lists this
-    /// controller first.
+    /// Creates the node. `metadata` must receive the images that the controller applies, and
+    /// `config.controller_endpoints` must list this controller first.
     pub fn new(config: BrokerConfig, metadata: MetadataCache) -> ControllerNode {
         ControllerNode { config, metadata, controller: OnceLock::new(), requests: RequestMetrics::default() }
     }
@@ -44,11 +44,11 @@ impl Node for ControllerNode {
         &self.metadata
     }
 
-    /// Connects on the runtime of the first request. All requests use that runtime, because a
-    /// controller has one network thread.
+    /// Returns the client for the active controller, and creates it on the current runtime on first use. All requests
+    /// share that runtime, because a controller has one network thread.
     fn controller(&self) -> &ControllerClient {
         self.controller.get_or_init(|| {
-            // These requests come from no broker, so there is no registration to check.
+            // The sender is not a broker, so it uses a placeholder identity without a registration.
             let broker_status =
                 BrokerStatus::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
             let endpoints = self.config.controller_endpoints.clone();

@@ -24,7 +24,7 @@ struct Deletion {
     outcome: Result<RecordsDeleted, ErrorCode>,
 }
 
-/// Deletes in every partition first, then waits until the followers have deleted too.
+/// Deletes the records on the leader of every partition, then waits until the followers have deleted them too.
 pub async fn handle(
     ctx: &Context,
     request: DeleteRecordsRequest,
@@ -39,8 +39,8 @@ pub async fn handle(
         for asked in &topic.partitions {
             let found = find(ctx, &image, &topic.name, asked.partition_index);
             if let Ok(at) = found {
-                // Only committed records can be deleted, but a client may already name the offset
-                // of a record that it has just written.
+                // Wait for acknowledged records to be committed. Only committed records can be deleted, and the client
+                // may have passed the offset of a record that it has just written.
                 ctx.state.replicas.wait_for_acked_commit(at, begins + COMMIT_TIMEOUT).await;
             }
             let deletion = match found {

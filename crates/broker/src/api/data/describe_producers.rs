@@ -15,8 +15,8 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 
-/// Responds for each partition separately. As in Kafka, followers respond too: clients ask the leader unless they are
-/// told to ask another replica.
+/// Describes the producers of each partition. As in Kafka, followers serve this request too, because a client can
+/// choose to query a specific replica.
 pub async fn handle(
     ctx: &Context,
     request: DescribeProducersRequest,

@@ -34,9 +34,8 @@ pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result
     if is_rejected { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 
-/// Converts what was read from a partition, one batch at a time. If nothing remains, because there
-/// were only control batches, it continues reading: these consumers can only advance past records
-/// that they get.
+/// Down-converts the fetched records one batch at a time. If they were all control batches, which are dropped, reads
+/// further, because old consumers advance their position only when they receive records.
 pub(crate) async fn convert(
     ctx: &Context,
     at: TopicIdPartition,

@@ -1,4 +1,4 @@
-//! ListOffsets (key 2): the offset at an end of a log or at a time.
+//! ListOffsets (key 2): looks up a partition's earliest or latest offset, or the offset for a timestamp.
 
 use std::time::Duration;
 
@@ -34,8 +34,8 @@ const DEBUGGER: i32 = -2;
 /// The timestamps that ask for the start of the log. These lookups do not have to wait for commits.
 const EARLIEST: [i64; 2] = [-2, -4];
 
-/// The lowest version that supports a special timestamp. Earlier ones get UNSUPPORTED_VERSION, as
-/// from Kafka.
+/// Returns the lowest request version that supports a special timestamp. As in Kafka, earlier versions get
+/// UNSUPPORTED_VERSION.
 fn lowest_version(timestamp: i64) -> i16 {
     match timestamp {
         -3 => 7,
@@ -51,14 +51,14 @@ fn lowest_version(timestamp: i64) -> i16 {
 struct ListParameters {
     reader: OffsetReader,
     version: i16,
-    /// How long to wait for commits.
+    /// The deadline for waiting until acknowledged records are committed.
     deadline: Instant,
     bucket_deadline: Instant,
 }
 
 impl ListParameters {
-    /// A client that has written with acks=1 and asks for the end of the log should get an offset
-    /// after its own record.
+    /// Waits until records acknowledged with acks=1 are committed, so that a client that asks for the latest offset
+    /// gets an offset after its own records.
     async fn await_commits(&self, ctx: &Context, at: TopicIdPartition, asked: &ListOffsetsPartition) {
         if self.reader != OffsetReader::Debugger && !EARLIEST.contains(&asked.timestamp) {
             ctx.state.replicas.wait_for_acked_commit(at, self.deadline).await;
@@ -178,7 +178,7 @@ fn find(ctx: &Context, topic: &str, asked: &ListOffsetsPartition) -> Result<Topi
     Ok(TopicIdPartition { topic_id: topic.id, partition: asked.partition_index })
 }
 
-/// The error code, or a similar one that older clients know.
+/// Replaces an error code that this request version does not support with a similar code.
 fn error_for_version(version: i16, code: ErrorCode) -> ErrorCode {
     match code {
         // OFFSET_NOT_AVAILABLE was added in version 5 (KIP-207).

@@ -1,4 +1,4 @@
-//! Produce (key 0): appends every partition's batch, then waits for what `acks` asks.
+//! Produce (key 0): appends every partition's batch, then waits for the replication that `acks` requires.
 
 use std::hash::Hash;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use super::produce_schemas::{Validated, Validation, validate_inline};
 use super::produce_transactions::Transactions;
 use crate::api::produce_queue::AppendTurn;
 
-/// Below this version records may be of the formats before v2.
+/// The first Produce version that accepts only record format v2.
 const V2_ONLY_FROM: i16 = 3;
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 4;
@@ -44,7 +44,7 @@ struct ProduceParameters {
     arrived: Instant,
 }
 
-/// A topic of the request, named as the client does.
+/// A topic of the request, with the name or id that the client sent.
 struct Topic {
     name: Str,
     topic_id: Uuid,
@@ -53,7 +53,7 @@ struct Topic {
     appends: Vec<Append>,
 }
 
-/// Where and how a partition's batch is appended if it is valid.
+/// The parameters for appending a batch that has passed the header checks. Its records still have to be validated.
 struct Admitted {
     appender: Appender,
     acks: Acks,
@@ -115,7 +115,7 @@ pub async fn handle(
     }
     let rejections = topics.iter().flat_map(|topic| &topic.appends).filter_map(|append| append.outcome.as_ref().err());
     await_metadata(ctx, rejections.map(|rejection| rejection.code)).await;
-    // The metadata may have moved on while the records were replicated.
+    // Reload the image, because leaders may have changed while the records were replicated.
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
     let responses = topics
@@ -134,8 +134,8 @@ pub async fn handle(
     Ok(response.into())
 }
 
-/// Appends after the connection's earlier requests, and after checking whether the batches belong
-/// to a transaction.
+/// Waits until the connection's earlier requests have appended, verifies any transactional batches with the
+/// coordinator, and then appends the request's batches.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
     // The transaction state is looked up again, because earlier requests may have begun the transaction.
@@ -144,8 +144,8 @@ async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceP
     append_all(ctx, request.topic_data, params, &transactions, Some(turn)).await
 }
 
-/// Appends the records of every partition, in the order of the request. Without a `turn` the queue
-/// must be empty.
+/// Appends the records of every partition, in the order of the request. `turn` may be `None` only if the connection's
+/// produce queue is empty.
 async fn append_all<'a>(
     ctx: &'a Context,
     topics: Vec<TopicProduceData>,
@@ -160,8 +160,8 @@ async fn append_all<'a>(
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), params.version);
-        // Copying the name drops its reference to the request frame. Records that solely own the frame are modified in
-        // place.
+        // Copy the name to drop its reference to the request frame. The records can be modified in place only if they
+        // hold the sole reference to the frame.
         let name = data.name.detached();
         drop(data.name);
         let appends = Vec::with_capacity(data.partition_data.len());
@@ -206,7 +206,8 @@ async fn append_all<'a>(
     appended
 }
 
-/// Keeps the connection's later requests from overtaking this one while it waits.
+/// Acquires the connection's `AppendTurn` unless it is already held, so that later requests cannot append while this
+/// request waits.
 async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
     if turn.is_none() {
         *turn = Some(ctx.produced.queue.turn().await);
@@ -238,7 +239,7 @@ fn admit(
     Ok(Admitted { appender: ctx.state.replicas.appender(at)?, acks, transaction })
 }
 
-/// Appends a partition's records. Batches in flight behind a rejected one get the same error.
+/// Appends a partition's records. If a batch is rejected, the producer's later in-flight batches get the same error.
 fn append_in_order(
     ctx: &Context,
     partition: &impl Hash,
@@ -277,7 +278,7 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
         let Ok(appended) = append.outcome else { continue };
         let committed = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
         if let Err(error) = committed.await {
-            // acks=1 does not ask for `min.insync.replicas`, and the record is written.
+            // The write counts as successful, because `min.insync.replicas` does not apply to acks=1.
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }
@@ -307,8 +308,7 @@ fn partition_response(append: Append, hints: &mut LeaderHints<'_>, version: i16)
                 _ => None,
             };
             let code = match rejection.code {
-                // The closest error that an older client knows: it looks for the leader again, and
-                // retries.
+                // Older clients do not know KAFKA_STORAGE_ERROR. This error makes them refresh metadata and retry.
                 ErrorCode::KafkaStorageError if version < STORAGE_ERROR_FROM => ErrorCode::NotLeaderOrFollower,
                 code => code,
             };

@@ -1,8 +1,9 @@
 //! Validates the batches of a produce request, and checks their schemas where the topic asks for it.
 //!
-//! A batch whose schemas the connection knows is checked on the network thread, in the pass that validates it. Any
-//! other batch is checked on a thread that may block, while its request holds back later requests on the connection. A
-//! schema is rejected as unregistered only by a state of the registry that is newer than the request.
+//! A batch whose schemas are cached for the connection is checked on the network thread, in the pass that validates it.
+//! Any other batch is checked on a thread that may block, while its request holds back later requests on the
+//! connection. A schema is rejected as unregistered only after checking a registry snapshot that is newer than the
+//! request.
 
 use std::sync::{Arc, LazyLock};
 
@@ -109,7 +110,8 @@ impl Validation {
     }
 
     async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRejection> {
-        // Requests queued behind a failed catch-up reuse its error, so that they do not each wait for another timeout.
+        // If the schema registry failed to catch up while this request was queued, reuse that error, so that queued
+        // requests do not each wait for another timeout.
         let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
         let message = match failure {
             Some((_, message)) => message,
@@ -122,7 +124,7 @@ impl Validation {
                 }
             },
         };
-        // Clients of all versions retry after this code, and know that nothing was written.
+        // Clients of all versions retry after NOT_ENOUGH_REPLICAS, and know that nothing was written.
         Err(AppendRejection::because(ErrorCode::NotEnoughReplicas, &message))
     }
 }

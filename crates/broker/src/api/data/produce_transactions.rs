@@ -21,7 +21,7 @@ const ADDS_FROM: i16 = 12;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 11;
 
-/// What is known of a request's transactional batches.
+/// The verification state of a produce request's transactional batches.
 #[derive(Default)]
 pub(super) struct Transactions {
     bumps_epoch: bool,
@@ -40,7 +40,7 @@ struct BatchInTransaction {
 }
 
 impl Transactions {
-    /// Collects what this broker knows without asking the coordinator.
+    /// Looks up the transaction state of the request's batches locally, without contacting the coordinator.
     pub fn of(ctx: &Context, request: &ProduceRequest, version: i16) -> Transactions {
         let mut transactions = Transactions { bumps_epoch: version >= ADDS_FROM, ..Transactions::default() };
         // The batch header's transactional flag decides, whether or not the request has a transactional id.
@@ -69,8 +69,9 @@ impl Transactions {
 
     fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<BatchInTransaction>) {
         let is_checked = self.bumps_epoch || ctx.state.config.transactions.verifies_partitions;
-        // A log knows an open transaction only by its producer id, which every reader sees. So with
-        // an authorizer, each connection has to show once that this id belongs to its transactional id.
+        // The log identifies an open transaction only by its producer id, which any consumer can see. So if ACLs are
+        // enforced, the coordinator must confirm once per connection that the producer id belongs to the transactional
+        // id.
         let is_confirmed = !ctx.authorizer().is_enforcing()
             || ctx
                 .produced
@@ -125,7 +126,7 @@ impl Transactions {
         }
     }
 
-    /// Why the request is rejected as a whole, if it is.
+    /// Returns the error that applies to the whole request, if any.
     pub fn rejection(&self) -> Option<AppendRejection> {
         self.rejected.map(|(code, message)| AppendRejection { message: message.map(str::to_owned), ..code.into() })
     }
@@ -178,12 +179,12 @@ fn first_header(data: &PartitionProduceData) -> Option<BatchHeader> {
     BatchHeader::parse(&start).ok()
 }
 
-/// A coordinator's error as clients of this version understand it.
+/// Maps a transaction coordinator's error to an error that this Produce version supports.
 fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // The missing permission is this broker's, so the client gets no authorization error.
+        // The coordinator denied this broker, not the client, so the client gets no authorization error.
         ErrorCode::ClusterAuthorizationFailed => ErrorCode::InvalidTxnState,
         // Clients of all versions retry after NOT_ENOUGH_REPLICAS, without asking for metadata first.
         ErrorCode::ConcurrentTransactions

@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, Principal};
 use self::partitions::TOPIC_IDS_FROM;
 pub(super) use self::partitions::{PartitionNumber, Partitions, TopicKey};
 
-/// The epochs of full requests: one that begins a session, and one without a session.
+/// The session epochs of full fetch requests: `FIRST` creates a session, and `NONE` fetches without a session.
 const FIRST: i32 = 0;
 const NONE: i32 = -1;
 /// A session that has been idle for this long may be evicted when the cache is full.
@@ -23,10 +23,10 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// A new session may evict another if it has more than this many times its partitions, because larger sessions save
-/// more work.
+/// A new session may evict a cached session only if its partition count is larger by more than this factor, or if the
+/// cached session is idle. Larger sessions are preferred because they save more work.
 const EVICTION_SIZE_RATIO: usize = 2;
-/// The most partitions in all sessions together.
+/// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;
 
 /// The fetch session cache. A client whose session is evicted falls back to a full fetch.
@@ -41,7 +41,7 @@ struct AllSessions {
     /// The number of partitions and the id of each session.
     by_size: BTreeSet<(usize, i32)>,
     swept: Option<Instant>,
-    /// Partitions in all sessions together.
+    /// The total number of partitions in all sessions.
     partitions: usize,
 }
 
@@ -53,7 +53,7 @@ struct CachedSession {
     used: Instant,
     has_topic_ids: bool,
     partitions: usize,
-    /// `None` while a request uses the session.
+    /// The session's state, or `None` while a request has taken it.
     session: Option<Session>,
 }
 
@@ -62,13 +62,13 @@ struct CachedSession {
 pub(super) struct Session {
     pub partitions: Partitions,
     pub waiter: DataWaiter,
-    /// The ACLs at the last request.
+    /// The ACLs that were in effect during the session's previous request.
     acls: Option<Acls>,
 }
 
 impl Session {
-    /// Marks all partitions as due if the ACLs have changed, because permissions are checked only when a partition is
-    /// read.
+    /// Marks all partitions to be read again if the ACLs have changed, because permissions are checked only when a
+    /// partition is read.
     pub fn use_acls(&mut self, acls: &Acls) {
         if self.acls.replace(acls.clone()).is_some_and(|before| before != *acls) {
             self.partitions.make_all_due();
@@ -97,12 +97,13 @@ pub(super) struct Fetch<'a> {
 }
 
 impl FetchSessions {
-    /// `capacity` is `max.incremental.fetch.session.cache.slots`.
+    /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`).
     pub fn new(capacity: usize) -> FetchSessions {
         FetchSessions { capacity, all: Mutex::default() }
     }
 
-    /// Finds the partitions of a request: those that it names, or those of its session.
+    /// Starts a fetch. A full fetch uses the partitions in the request, and an incremental fetch uses those of its
+    /// session.
     ///
     /// # Errors
     /// The session is unknown, or the request's epoch or use of topic ids does not match it. Clients then send a full
@@ -246,12 +247,12 @@ impl Fetch<'_> {
         self.kind == Kind::Next
     }
 
-    /// Whether a later request may continue with these partitions.
+    /// Whether this fetch creates or continues a session.
     pub fn is_kept(&self) -> bool {
         self.kind != Kind::Sessionless
     }
 
-    /// Keeps the partitions for the client's next request. Returns the session id for the response.
+    /// Stores the session in the cache for the client's next request. Returns the session id for the response.
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {

@@ -8,7 +8,7 @@ use raftsman_types::{ErrorCode, Offset, TopicId};
 /// From this version on topics are named by id (KIP-516).
 pub(super) const TOPIC_IDS_FROM: i16 = 13;
 
-/// A partition's number in its session.
+/// The index of a partition's slot in its fetch session. It is unrelated to the partition's index in its topic.
 pub(crate) type PartitionNumber = u32;
 
 /// How a client names a topic.
@@ -23,8 +23,8 @@ pub(crate) enum TopicKey {
 pub(crate) struct SessionPartition {
     pub topic: TopicKey,
     pub partition: FetchPartition,
-    /// High watermark and start of the log as the client knows them. `None` before its first response and after an
-    /// error.
+    /// The high watermark and log start offset last sent to the client, or `None` before the first response and after
+    /// an error.
     sent_offsets: Option<(Offset, Offset)>,
     is_due: bool,
 }
@@ -35,14 +35,14 @@ pub(crate) struct SessionPartition {
 pub(crate) struct Partitions {
     wanted: Vec<Option<SessionPartition>>,
     free: Vec<PartitionNumber>,
-    /// The due partitions, in the order in which they are read.
+    /// The partitions that may have new data, in the order in which they are read.
     due: VecDeque<PartitionNumber>,
     /// The lookup index for incremental fetches. Empty until `index` is called.
     numbers: HashMap<(TopicKey, i32), PartitionNumber>,
 }
 
 impl Partitions {
-    /// All partitions of a request. Each is due.
+    /// Collects the partitions of a full fetch request, and queues all of them for reading.
     pub fn new(topics: Vec<FetchTopic>, version: i16) -> Partitions {
         let count = topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut partitions =
@@ -53,7 +53,7 @@ impl Partitions {
         partitions
     }
 
-    /// Prepares for [`update`](Self::update). A partition that was named twice counts once.
+    /// Builds the lookup index that [`update`](Self::update) needs, and removes duplicate partitions.
     pub fn index(&mut self) {
         for number in 0..self.wanted.len() as PartitionNumber {
             let Some(wanted) = self.get(number) else { continue };
@@ -65,8 +65,8 @@ impl Partitions {
         self.due.retain(|number| self.wanted[*number as usize].is_some());
     }
 
-    /// Applies the changes of a session's next request, and returns the numbers of partitions that are
-    /// no longer read. Added and changed ones are due.
+    /// Applies an incremental fetch request, and queues the added and changed partitions for reading. Returns the
+    /// numbers of the removed partitions.
     pub fn update(
         &mut self,
         topics: Vec<FetchTopic>,
@@ -134,7 +134,7 @@ impl Partitions {
         self.wanted.get(number as usize)?.as_ref()
     }
 
-    /// Marks a partition as due. Does nothing if it was removed.
+    /// Queues a partition for reading, unless it is already queued or was removed.
     pub fn make_due(&mut self, number: PartitionNumber) {
         if let Some(Some(wanted)) = self.wanted.get_mut(number as usize)
             && !std::mem::replace(&mut wanted.is_due, true)
@@ -147,7 +147,7 @@ impl Partitions {
         (0..self.wanted.len() as PartitionNumber).for_each(|number| self.make_due(number));
     }
 
-    /// Takes the partition to read next. If it has more to read, it must be put back.
+    /// Dequeues the next partition to read. The caller must requeue the partition if it does not read it to the end.
     pub fn next_due(&mut self) -> Option<PartitionNumber> {
         let number = self.due.pop_front()?;
         if let Some(wanted) = &mut self.wanted[number as usize] {
@@ -156,7 +156,7 @@ impl Partitions {
         Some(number)
     }
 
-    /// Makes partitions that were taken due again, in this order and before all others.
+    /// Puts partitions back at the front of the read queue, in the given order.
     pub fn put_back(&mut self, numbers: &[PartitionNumber]) {
         let others = self.due.len();
         numbers.iter().for_each(|number| self.make_due(*number));

@@ -33,7 +33,7 @@ struct CoordinatorAddress {
     port: i32,
 }
 
-/// Responds from the metadata, once the coordinator's topic is there.
+/// Looks up the coordinators in the metadata, after creating their internal topic if it is missing.
 pub async fn handle(
     ctx: &Context,
     request: FindCoordinatorRequest,

@@ -20,8 +20,7 @@ pub(super) mod streams_group_topology_description_update;
 pub(super) mod sync_group;
 pub(super) mod txn_offset_commit;
 
-/// Whether consumer groups are served: this broker's settings enable them, and all other brokers
-/// can take them over.
+/// Whether consumer groups are served: this broker's settings enable them, and all other brokers support them.
 pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_consumer_groups && features::serves_consumer_groups(&state.metadata.load())
 }

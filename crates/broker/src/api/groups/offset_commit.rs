@@ -127,7 +127,7 @@ fn merge(
     let open =
         response.iter_mut().flat_map(|topic| &mut topic.partitions).filter(|partition| partition.error_code == 0);
     for partition in open {
-        // There is one result for each partition; a missing one would be an unknown outcome.
+        // The coordinator returns one result for each partition. A missing result is reported as an unknown error.
         partition.error_code = results.next().map_or(ErrorCode::UnknownServerError.code(), |result| result.error_code);
     }
     response

@@ -30,7 +30,7 @@ pub async fn handle(
         (!is_known).then_some(ErrorCode::UnknownTopicOrPartition)
     };
     let (accepted, rejected) = split(request.topics, rejection);
-    // The coordinator is asked even without topics, because an error of the group takes precedence.
+    // The coordinator is asked even without topics, because a group-level error takes precedence.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id.clone(), topics: accepted });
     let mut deleted = response(ctx.state.coordinator.ask(&ctx.request_context(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {

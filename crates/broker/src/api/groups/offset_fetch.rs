@@ -45,7 +45,8 @@ pub async fn handle(
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Without the offsets topic nothing was ever committed, so "no offset" is correct.
+    // Repeat a group-level error for each partition, so that clients do not mistake it for "no offset". That is
+    // unnecessary if the offsets topic does not exist, because then nothing was ever committed.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
     Ok(single_response(rejected, fetched, version))
@@ -107,7 +108,7 @@ fn identify(
             None => return Err((topic, ErrorCode::UnknownTopicId)),
         }
     } else {
-        // A topic that does not exist (any more) has no offsets, which is no error.
+        // An unknown topic is not an error. It is reported as having no offsets.
         topic.topic_id = image.topic_by_name(&topic.name).map(|found| found.id.0).unwrap_or_default();
     }
     if ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name)) {
@@ -117,7 +118,8 @@ fn identify(
     }
 }
 
-/// Whether a response for all topics includes this topic: the client may describe it, and the version can identify it.
+/// Whether to include this topic when all topics were requested. The client must be authorized to describe the topic,
+/// and the response version must be able to identify it.
 fn is_visible(ctx: &Context, image: &MetadataImage, topic: &mut OffsetFetchResponseTopics, version: i16) -> bool {
     if let Some(found) = image.topic_by_name(&topic.name) {
         let is_same = topic.topic_id.is_zero() || topic.topic_id == found.id.0;

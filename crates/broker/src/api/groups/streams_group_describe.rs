@@ -15,7 +15,7 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_streams_groups;
 
-/// Says that no description of the topology is stored. Kafka's brokers need a plugin to have one (KIP-1331).
+/// The status code for "no topology description is stored". Kafka stores descriptions only with a plugin (KIP-1331).
 const NOT_STORED: i8 = 1;
 
 /// Describes the committed state of each group.

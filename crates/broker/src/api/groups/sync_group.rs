@@ -1,4 +1,4 @@
-//! SyncGroup (key 14): a member asks for its assignment. The group's leader sends everyone's.
+//! SyncGroup (key 14): a member asks for its assignment. The group's leader sends the assignments of all members.
 
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};

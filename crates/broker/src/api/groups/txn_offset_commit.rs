@@ -26,7 +26,7 @@ const TOPIC_IDS_FROM: i16 = 6;
 const ADDS_FROM: i16 = 5;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
-/// From this version on clients survive COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
+/// The first version whose clients treat COORDINATOR_LOAD_IN_PROGRESS as retriable (KAFKA-7296).
 const LOADING_FROM: i16 = 2;
 
 /// Responds once the offsets are stored. The offsets take effect when the transaction is committed.
@@ -89,8 +89,9 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // No check for markers is needed: each transaction has its own epoch, so the log rejects the offsets of
-                // an ended transaction. A marker that arrived meanwhile may belong to the previous transaction.
+                // Do not check whether a marker arrived in the meantime, because it may belong to the previous
+                // transaction. Each transaction has its own epoch, so the log itself rejects offsets of an ended
+                // transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
@@ -141,8 +142,8 @@ fn offset_commit(request: TxnOffsetCommitRequest) -> OffsetCommitRequest {
     }
 }
 
-/// Maps an error to one that a client of this version knows. After an unknown one, the client fails
-/// for good instead of aborting the transaction.
+/// Maps an error to one that a client of this version knows. The client would treat an unknown error as fatal instead
+/// of aborting the transaction.
 fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorLoadInProgress if version < LOADING_FROM => ErrorCode::CoordinatorNotAvailable,

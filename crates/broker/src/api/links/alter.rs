@@ -1,5 +1,5 @@
-//! AlterLink: the active controller decides it. For `create` and `rewind`, this broker first reads the source cluster,
-//! and for `delete` it checks that the link has no problems.
+//! AlterLink: changes a cluster link by forwarding the request to the active controller. For `create` and `rewind`,
+//! this broker first reads the source cluster. For `delete`, it first checks that the link reports no problems.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<AlterLinkResponse, CloseReason> {
     let mut supported = features::check_links(&ctx.state.metadata.load());
-    // An older controller would silently drop the exclusions.
+    // Exclusions require a feature check, because an older controller would silently drop them.
     if request.action == LinkAction::Exclude.name()
         || !(request.excluded_topics.is_empty() && request.excluded_groups.is_empty())
     {

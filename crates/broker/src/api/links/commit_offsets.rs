@@ -37,7 +37,7 @@ use crate::api::share::{alter_share_group_offsets, delete_share_group_offsets, d
 use crate::api::{CloseReason, Context, internal_topics};
 use crate::quotas::CallerQuotas;
 
-/// The versions that name topics by ID.
+/// The versions of the requests sent to the group coordinator. The offset requests identify topics by id.
 const OFFSET_FETCH_VERSION: i16 = 10;
 const OFFSET_COMMIT_VERSION: i16 = 10;
 const LIST_GROUPS_VERSION: i16 = 5;
@@ -89,7 +89,7 @@ pub async fn handle(
     Ok(response)
 }
 
-/// Lowers the offsets of all groups on this broker to where a rewind has truncated the topics.
+/// Lowers the committed offsets of this broker's groups to the offsets at which a link rewind truncated the topics.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
     let epochs = BTreeMap::from_iter(topics.iter().map(|it| (it.topic_id, it.mirror_epoch)));
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
@@ -121,8 +121,8 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
 }
 
 /// Copies one group's offsets from the source. Returns the group's error code, and the local offsets that were kept
-/// although they are ahead of the source's (or behind, in a writable topic). `rewound` has the mirror epochs of the
-/// topics for which offsets that the source lacks are deleted.
+/// although they are ahead of the source's (or behind, in a writable topic). `rewound` maps rewound topics to their
+/// mirror epochs. In those topics, local offsets that the source lacks are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -232,7 +232,8 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
         let request = AlterShareGroupOffsetsRequest { group_id, topics: topics.collect() };
         return Ok(error_of(&alter_share_group_offsets::handle(ctx, request, 0).await?));
     }
-    // The source's leader epochs mean nothing here, so the offsets have none.
+    // The offsets are committed without leader epochs, because the source cluster's epochs are not valid in this
+    // cluster.
     let partition = |it: &LinkedOffset| OffsetCommitRequestPartition {
         partition_index: it.partition,
         committed_offset: it.offset,
@@ -248,7 +249,7 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
     Ok(error_of(&offset_commit::handle(ctx, request, OFFSET_COMMIT_VERSION).await?))
 }
 
-/// The group's offsets in this cluster, and the error code with which they were read.
+/// Fetches the group's offsets in this cluster. Returns the offsets and the error code of the fetch.
 async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOffsets, i16), CloseReason> {
     let group_id = group.group_id.clone();
     let mut stored = StoredOffsets::new();

@@ -20,7 +20,7 @@ pub async fn handle(
     request: DescribeLinksRequest,
     _version: i16,
 ) -> Result<DescribeLinksResponse, CloseReason> {
-    // Only other brokers request this broker's local view of the links.
+    // `is_local` requires ClusterAction, because only other brokers request this broker's local view of the links.
     let operation = if request.is_local { Operation::ClusterAction } else { Operation::Describe };
     if !ctx.is_authorized(operation, Resource::Cluster) {
         let error_code = ErrorCode::ClusterAuthorizationFailed.code();

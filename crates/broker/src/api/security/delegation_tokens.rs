@@ -108,8 +108,8 @@ fn describe_token(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDe
     })
 }
 
-/// The caller's name, if the caller may manage tokens. The listener's default principal, as on any PLAINTEXT listener,
-/// may not, because it is unauthenticated.
+/// Returns the caller's name if the caller may manage delegation tokens. Returns `None` for a listener's default
+/// principal, such as any client of a PLAINTEXT listener, because that principal is unauthenticated.
 fn requester(ctx: &Context<impl Node>) -> Option<&str> {
     let listener = ctx.state.config().listener(&ctx.peer.listener);
     let is_unproved = listener.is_some_and(|listener| listener.security.default_principal() == ctx.caller.principal);

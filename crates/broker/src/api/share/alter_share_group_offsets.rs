@@ -69,7 +69,7 @@ fn has_partition(ctx: &Context, topic: Uuid, partition: i32) -> bool {
     image.topic(raftsman_types::TopicId(topic)).is_some_and(|topic| topic.partition(partition).is_some())
 }
 
-/// Finds a topic that the client may read.
+/// Resolves a topic name to its id, and checks that the client is authorized to read the topic.
 pub(super) fn find(ctx: &Context, name: &str) -> Result<Uuid, ErrorCode> {
     if !ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);

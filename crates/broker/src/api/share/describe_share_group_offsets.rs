@@ -20,10 +20,10 @@ use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// The timestamp that asks for the latest offset, and the version in which other brokers are asked.
+/// The ListOffsets timestamp for the latest offset, and the ListOffsets version sent to other brokers.
 const LATEST: i64 = -1;
 const LIST_OFFSETS_VERSION: i16 = 7;
-/// How long a partition's leader is waited for.
+/// The timeout of a ListOffsets request to a partition's leader.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the offsets that the share coordinators have stored.
@@ -47,8 +47,7 @@ async fn describe(
     };
     let known = match known {
         Ok((_, _, known)) => known,
-        // As in Kafka, a group that does not exist has no offsets. Tools ask before they set the
-        // first ones.
+        // As in Kafka, an unknown group is not an error: tools describe a group before setting its first offsets.
         Err(ErrorCode::GroupIdNotFound) => Vec::new(),
         Err(error) => {
             return DescribeShareGroupOffsetsResponseGroup { group_id, error_code: error.code(), ..Default::default() };
@@ -110,7 +109,7 @@ async fn describe_one(
     }
 }
 
-/// The offset after a partition's last record, from its leader.
+/// Gets a partition's latest offset from its leader. Returns `None` if the lookup fails.
 async fn latest(ctx: &Context, name: &Str, at: TopicIdPartition) -> Option<Offset> {
     let leader = ctx.state.metadata.load().partition(at)?.leader?;
     if leader == ctx.state.config.node_id {

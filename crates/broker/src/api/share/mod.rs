@@ -20,7 +20,7 @@ pub(super) use offsets::delete_states;
 use super::authorize::{Operation, Resource};
 use super::{BrokerState, Context};
 
-/// Whether share groups are served: every broker of the cluster knows them.
+/// Whether share groups are enabled, which requires that every broker supports them.
 pub(super) fn serves_share_groups(state: &BrokerState) -> bool {
     features::serves_share_groups(&state.metadata.load())
 }
@@ -42,7 +42,7 @@ fn check_member<'a>(
     }
 }
 
-/// Finds a partition that the client may read.
+/// Resolves a requested partition, and checks that the client is authorized to read it.
 fn resolve(ctx: &Context, topic: Uuid, partition: i32) -> Result<TopicIdPartition, ErrorCode> {
     let image = ctx.state.metadata.load();
     let topic = image.topic(TopicId(topic)).ok_or(ErrorCode::UnknownTopicId)?;

@@ -12,7 +12,8 @@ use crate::api::Context;
 /// How long admin requests wait for a share coordinator.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Applies `change` and returns the topics that the group has read.
+/// Applies `change` to a share group's topics. Returns whether the group is empty, its epoch, and the topics that it
+/// has read.
 pub(super) async fn topics_of(
     ctx: &Context,
     group: &Str,
@@ -30,7 +31,7 @@ pub(super) async fn topics_of(
     }
 }
 
-/// Asks the share coordinator of a partition.
+/// Sends `action` to the share coordinator for this group and partition, and returns the response.
 pub(super) async fn ask(ctx: &Context, group: &Str, topic: Uuid, partition: i32, action: Action) -> share_state::Reply {
     let key = Key { group: group.detached(), topic, partition };
     ctx.state.share_states.ask(&share_state::Request { key, action }, WAIT_TIMEOUT).await
@@ -47,8 +48,7 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is of another kind, or cannot be asked. The deletion that follows
-        // will report that.
+        // The group has members, is not a share group, or is unavailable. Deleting the group reports any error.
         Ok(_) | Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {

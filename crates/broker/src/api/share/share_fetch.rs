@@ -28,7 +28,7 @@ use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupS
 const RECORD_LIMIT: i8 = 1;
 /// The backoff before a partition is read again after its share coordinator was unavailable.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
-/// How many of the partitions that a request adds to its session are loaded at a time.
+/// The maximum number of share partitions that one request loads concurrently.
 const MAX_LOADING: usize = 256;
 
 /// The acquired records or the error of each partition.
@@ -171,8 +171,9 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
     all.collect()
 }
 
-/// Loads partitions that are new in a session, and returns the errors. A group that begins at the
-/// latest offset would skip records if a partition had to wait for its turn behind busy ones.
+/// Loads the share state of partitions that were added to a session, and returns the errors. Loading is not left to the
+/// first read, which busy partitions can delay: a group that starts at the latest offset would skip the records written
+/// in the meantime.
 async fn load(
     ctx: &Context,
     group: &Str,
@@ -185,7 +186,7 @@ async fn load(
     failed.into_iter().flatten().collect()
 }
 
-/// One request while it acquires records.
+/// The state of a ShareFetch request that is acquiring records.
 struct Fetch<'a> {
     ctx: &'a Context,
     group: &'a Str,
@@ -207,7 +208,8 @@ impl Fetch<'_> {
             self.partitions.collect_due(Instant::now());
             let (bytes, is_full) = self.read_due(quota_bytes).await;
             self.memory.keep(bytes);
-            // The first batch is never too large for the request, only for the response budget.
+            // The request's size limit does not apply to the first batch, so a response that is both full and empty
+            // means that the broker is out of response memory.
             let lacks_memory = is_full && self.results.is_empty();
             if lacks_memory && await_memory(self.memory, deadline).await {
                 continue;
@@ -219,9 +221,9 @@ impl Fetch<'_> {
         }
     }
 
-    /// Reads each partition that is due once, until a batch does not fit into the response. A partition that got
-    /// nothing for that reason is the first of the next response. Returns the bytes of the response, and whether it is
-    /// full.
+    /// Reads each partition that may have new records once, until a batch does not fit into the response. A partition
+    /// that returned nothing for that reason is read first next time. Returns the response size in bytes, and whether
+    /// the response is full.
     async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
         let max_bytes =
@@ -234,7 +236,7 @@ impl Fetch<'_> {
             && (bytes == 0 || bytes < max_bytes)
             && let Some(at) = self.partitions.take_due()
         {
-            // If the request is dropped while it reads, the next one reads this partition.
+            // Requeue the partition first, so that the next request reads it if this request is cancelled.
             self.partitions.look_again(at, Some(Duration::ZERO));
             match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes == 0).await {
                 Ok((batches, look_again)) => {
@@ -282,9 +284,9 @@ impl Fetch<'_> {
     }
 }
 
-/// Maps an error to one that share consumers know; after an unknown one their `poll` throws and the
-/// application ends. `None` if nothing is reported: the share coordinator is moving, and the member
-/// will ask again.
+/// Maps an error to one that share consumers know, because an unknown error makes `poll` throw and ends the
+/// application. Returns `None` to report no error while the share coordinator is moving, since the member will fetch
+/// again.
 fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     match error {
         ErrorCode::NotCoordinator

@@ -18,8 +18,8 @@ const ABORTABLE_FROM: i16 = 4;
 
 rejectable!(AddOffsetsToTxnRequest, TransactionalId(transactional_id), AddOffsetsToTxnResponse {});
 
-/// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they
-/// look for the group's coordinator, so the topic may still have to be created.
+/// Adds the group's partition of `__consumer_offsets` to the transaction. The topic may have to be created first,
+/// because clients send this request before they look up the group coordinator.
 pub async fn handle(
     ctx: &Context,
     request: AddOffsetsToTxnRequest,

@@ -25,7 +25,7 @@ const FENCED_FROM: i16 = 2;
 /// From this version on brokers know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 5;
 
-/// Responds once the partitions are part of the transaction: all of them, or none if one is rejected.
+/// Adds the partitions to the transaction and then responds. If any partition is rejected, none is added.
 pub async fn handle(
     ctx: &Context,
     request: AddPartitionsToTxnRequest,
@@ -85,7 +85,8 @@ async fn add(
     Ok(AddPartitionsToTxnResult { transactional_id, topic_results: by_topic(outcomes, version) })
 }
 
-/// Partition leaders send topic ids. For other senders, this broker's metadata resolves the names.
+/// Returns the id of each requested topic. Partition leaders send the ids. For other senders, the ids are looked up in
+/// this broker's metadata.
 fn topic_ids(ctx: &Context, topics: &[AddPartitionsToTxnTopic]) -> TopicIds {
     let image = ctx.state.metadata.load();
     let id_of = |topic: &AddPartitionsToTxnTopic| match image.topic_by_name(&topic.name) {

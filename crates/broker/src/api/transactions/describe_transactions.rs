@@ -11,7 +11,7 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// Topics that the client may not describe are left out.
+/// Describes each requested transactional id. Topics that the client may not describe are left out.
 pub async fn handle(
     ctx: &Context,
     request: DescribeTransactionsRequest,

@@ -14,7 +14,7 @@ const ABORTABLE_FROM: i16 = 4;
 
 rejectable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});
 
-/// Responds once the decision is committed. The markers are written after that.
+/// Responds once the PrepareCommit or PrepareAbort record is committed. The markers are written afterwards.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, CloseReason> {
     match ctx.state.transactions.ask(&ctx.request_context(version), &Request::EndTransaction(request)).await {
         Reply::EndTransaction(mut response) => {

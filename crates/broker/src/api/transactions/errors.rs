@@ -1,7 +1,7 @@
 use raftsman_types::ErrorCode;
 
-/// The error as clients of this version know it. Before version `fenced_from` of an API there was no PRODUCER_FENCED
-/// (KIP-588), and before `abortable_from` no TRANSACTION_ABORTABLE (KIP-890).
+/// Maps an error code to one that this request version supports. `fenced_from` is the API's first version with
+/// PRODUCER_FENCED (KIP-588), and `abortable_from` is its first version with TRANSACTION_ABORTABLE (KIP-890).
 pub(super) fn known_error(code: i16, version: i16, fenced_from: i16, abortable_from: i16) -> i16 {
     let known = match ErrorCode::from_code(code) {
         ErrorCode::ProducerFenced if version < fenced_from => ErrorCode::InvalidProducerEpoch,

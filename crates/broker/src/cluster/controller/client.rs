@@ -65,14 +65,15 @@ enum Repeat {
 #[derive(Debug)]
 pub(crate) enum ForwardOutcome {
     Response(ForwardReply),
-    /// A controller of an earlier version responded.
+    /// The response of an older controller, which received the request in the `Administer` format.
     Released(AdministerReply),
-    /// The active controller has an earlier version without this request.
+    /// The active controller runs an older release that does not support this request.
     NotServed,
 }
 
 impl ControllerClient {
-    /// A client that connects from `runtime` and first tries these controllers (host, port).
+    /// Creates a client whose connections run on `runtime`. `endpoints` lists the host and port of the controllers to
+    /// try first.
     pub fn new(
         runtime: Handle,
         broker_status: Arc<BrokerStatus>,
@@ -99,7 +100,7 @@ impl ControllerClient {
         &self.inner.unreported_directories
     }
 
-    /// Identifies this broker. It is the first field of every request.
+    /// Returns this broker's identity, which is the first field of every controller request.
     pub(crate) fn sender(&self) -> Sender {
         let broker_status = &self.inner.broker_status;
         Sender {
@@ -121,7 +122,7 @@ impl ControllerClient {
         .await
     }
 
-    /// Proposes changes of in-sync replicas. Not repeated if the outcome is unknown.
+    /// Proposes ISR changes. The request is not retried if its outcome is unknown.
     pub(super) async fn send_alter_partition(
         &self,
         request: AlterPartitionRequest,
@@ -134,8 +135,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Proposes changes of remote logs. Not repeated if the outcome is unknown: the repetition would be rejected, and
-    /// that would look as if the change had not been made.
+    /// Proposes changes to remote logs. The request is not retried if its outcome is unknown: if the first attempt
+    /// succeeded, the retry would be rejected, and the change would appear to have failed.
     pub(super) async fn send_alter_remote_logs(
         &self,
         request: AlterRemoteLogsRequest,
@@ -160,7 +161,7 @@ impl ControllerClient {
         check(reply.error_code)
     }
 
-    /// Reports the directories of replicas. Repetitions have no effect.
+    /// Reports which log directory holds each replica. The request is idempotent.
     pub(super) async fn assign_directories(
         &self,
         request: AssignDirectoriesRequest,
@@ -217,7 +218,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Sends this broker's clock and deletion suspensions. `None` if the active controller is of release 0.2.0.
+    /// Sends this broker's clock and its reasons for suspending data deletion to the active controller. Returns the
+    /// response, or `None` if the controller runs release 0.2.0, which lacks this request.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
@@ -243,7 +245,7 @@ impl ControllerClient {
         .await
     }
 
-    /// Whether this broker lost its connection to another one within the last `lately`.
+    /// Whether this broker lost its connection to `peer` less than `lately` ago.
     pub(crate) fn lost_within(&self, peer: BrokerId, lately: Duration) -> bool {
         self.inner.unreachable.lock().get(&peer).is_some_and(|at| at.elapsed() < lately)
     }
@@ -265,12 +267,12 @@ impl ControllerClient {
         }));
     }
 
-    /// Forwards a client's request to the active controller. Fills in the sender and the timeout. A
-    /// controller of an earlier version gets `released` instead, if there is such a form.
+    /// Forwards a client's request to the active controller, after filling in the sender and the timeout. `released`,
+    /// if given, is the same request in the format that older controllers understand.
     ///
     /// # Errors
-    /// [`ControllerError::Definite`] if nothing was changed, [`ControllerError::Unknown`] if that
-    /// is not known.
+    /// [`ControllerError::Definite`] if nothing was changed, [`ControllerError::Unknown`] if the change may have been
+    /// made.
     pub(crate) async fn forward(
         &self,
         request: ForwardRequest,
@@ -291,7 +293,7 @@ impl ControllerClient {
             async move {
                 match rpc.forward(request).await {
                     Ok(reply) => Ok(reply.map(ForwardOutcome::Response)),
-                    // A controller that does not know the method has done nothing.
+                    // An older controller lacks this gRPC method and has changed nothing, so resending is safe.
                     Err(status) if status.code() == Code::Unimplemented => {
                         let reply = rpc.administer(released).await?;
                         let served = |reply| {

@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 
 use super::ControllerClient;
 
-/// The most replicas in a request. The resulting changes have to fit into one metadata entry.
+/// The maximum number of replicas in a request. The resulting changes have to fit into one metadata entry.
 const MAX_BATCH: usize = 1000;
 /// The pause after a failed request.
 const RETRY: Duration = Duration::from_millis(500);
@@ -24,8 +24,8 @@ pub(super) struct UnreportedDirectories {
 }
 
 impl UnreportedDirectories {
-    /// Records a replica's actual directory and the one in the metadata. Nothing is reported if
-    /// they are equal.
+    /// Queues a report if a replica's `actual` directory differs from the one `recorded` in the metadata. Otherwise
+    /// cancels any pending report for the replica.
     pub fn note(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         let mut waiting = self.waiting.lock();
         if actual == recorded {

@@ -1,4 +1,4 @@
-//! Sends the replicas' changes of their ISR and their remote logs to the controller.
+//! Sends the ISR changes and remote log changes that replicas propose to the controller.
 
 use std::time::Duration;
 
@@ -86,7 +86,8 @@ fn results(reply: pb::AlterPartitionReply) -> Result<Vec<IsrChangeResult>, IsrCh
     if let Err(error) = super::client::check(reply.error_code) {
         return Err(IsrChangeFailure::NotTaken(error.to_string()));
     }
-    // The controller has decided. If its response is unreadable, the metadata will show the result.
+    // The controller has processed the request. If its response is malformed, the outcome is unknown until it appears
+    // in the metadata.
     let unreadable = |error: ConvertError| IsrChangeFailure::Unknown(format!("its response is malformed: {error}"));
     reply.results.into_iter().map(result).collect::<Result<_, _>>().map_err(unreadable)
 }

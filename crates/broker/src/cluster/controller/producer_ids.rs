@@ -21,7 +21,7 @@ impl ProducerIds {
         ProducerIds { controller, block: Mutex::new(0..0), refill: tokio::sync::Mutex::new(()) }
     }
 
-    /// An id that no producer of the cluster has had.
+    /// Returns a producer id that has never been used in this cluster.
     ///
     /// # Errors
     /// [`ControllerError`] if a new block was needed and could not be fetched.

@@ -14,20 +14,21 @@ use super::ControllerError;
 
 /// The pause between two rounds over the known controllers.
 const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
-/// With less time than this left, a controller is not asked, because an interrupted request has an
-/// unknown outcome.
+/// The minimum time that must remain before the deadline to start an attempt. A shorter attempt could time out, which
+/// leaves its outcome unknown.
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long it takes to detect a controller that has stopped or is behind a network partition.
 const SILENCE_LIMIT: Duration = Duration::from_secs(1);
-/// The silence limit for [`Purpose::Forwarding`], equal to the default `request.timeout.ms` of clients.
+/// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
+/// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// How long an inactive controller may lag behind a commit. Inactive controllers learn of a commit only with the active
 /// controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
-/// The response to CreateTopics contains all settings of up to 10,000 topics.
+/// The maximum size of a controller's response. It must fit a CreateTopics response with all configs of 10,000 topics.
 const MAX_REPLY_BYTES: usize = 64 << 20;
 
 /// What a connection to a controller is used for. Each purpose has its own TCP connection, so that
@@ -42,14 +43,14 @@ pub(crate) enum Purpose {
     Watch,
 }
 
-/// What a failed attempt means.
+/// Why an attempt to send a request to one controller failed.
 #[derive(Debug)]
 pub(crate) enum AttemptError {
     /// The controller is not active. It may know the address of the active one.
     NotActive(Option<String>),
     /// The request was not sent, or was rejected unread.
     Unsent(String),
-    /// All controllers reject this request.
+    /// The request was rejected for a reason that applies to every controller.
     Denied(String),
     /// The request was sent, and its outcome is unknown.
     Unknown(String),
@@ -63,18 +64,18 @@ pub(crate) struct Controllers {
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
-    /// When each controller last failed to respond. Only contains configured addresses and the hints of one round.
+    /// When each controller last failed to respond. The map stays small: it holds only configured addresses and those
+    /// that controllers redirected to in one round of attempts.
     failures: Mutex<HashMap<String, Instant>>,
 }
 
-/// The order in which controllers are tried for a request: first the presumably active one, then
-/// hints, then all others.
+/// The state of one request's search for the active controller. The last known active controller is tried first, then
+/// any address that an inactive controller redirects to (a hint), then all other controllers.
 pub(crate) struct Search {
     /// The controllers still to be tried in this round.
     round: VecDeque<String>,
     rounds: usize,
-    /// The hints followed in this round. Limited, because two controllers might each call the other
-    /// one active.
+    /// The number of redirects in this round. It is limited, because two controllers might redirect to each other.
     hints: usize,
     hint: Option<String>,
 }
@@ -92,13 +93,13 @@ impl Controllers {
         }
     }
 
-    /// Starts with the controller that responded last.
+    /// Starts a search for the active controller, beginning with the last known active controller.
     pub(crate) fn search(&self) -> Search {
         Search { round: VecDeque::new(), rounds: 0, hints: 0, hint: self.active.borrow().clone() }
     }
 
-    /// The next address to try. Pauses after each full round. `None` if the deadline is near or no
-    /// controller is configured.
+    /// Returns the next controller address to try, and backs off each time all controllers have been tried. Returns
+    /// `None` if the deadline is near or no controller is configured.
     pub(crate) async fn next_address(&self, search: &mut Search, deadline: Instant) -> Option<String> {
         if Instant::now() + MIN_ATTEMPT_TIMEOUT > deadline {
             return None;
@@ -129,8 +130,8 @@ impl Controllers {
         good.into_iter().chain(bad).collect()
     }
 
-    /// An open connection for the purpose. Connects now if there is none, so that a failed connection means that
-    /// nothing was sent.
+    /// Returns the cached connection for this purpose and address, or opens one. Connecting before the request is sent
+    /// guarantees that nothing was sent if connecting fails.
     pub(crate) async fn connect(&self, purpose: Purpose, address: &str) -> Result<Channel, AttemptError> {
         let key = (purpose, address.to_owned());
         if let Some(channel) = self.channels.lock().get(&key) {
@@ -160,8 +161,8 @@ impl Controllers {
         });
     }
 
-    /// Returns when another controller than this one has become active, and responses that were
-    /// already on their way have had time to arrive.
+    /// Waits until a controller other than the one at `address` is active, and responses that were already in flight
+    /// have had time to arrive.
     pub(crate) async fn replaced(&self, address: &str) {
         let is_other = |active: &Option<String>| active.as_deref().is_some_and(|active| active != address);
         let mut active = self.active.subscribe();
@@ -193,15 +194,14 @@ impl Controllers {
         }
     }
 
-    /// Records a failed attempt and forgets the controller as the active one. The search then
-    /// follows the hint, if there is one.
+    /// Records a failed attempt, and stops treating that controller as active. If the error names the active
+    /// controller, the search tries that address next.
     pub(crate) fn on_failure(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
         // A forwarding connection is slow to detect a dead controller, so it is kept only for the active controller.
         self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
         match error {
-            // A hint to a controller that has just failed, or to the one that gave the hint, is
-            // ignored.
+            // Ignore a redirect to a controller that has just failed, or from a controller to itself.
             AttemptError::NotActive(Some(hint)) => {
                 let is_news = hint != address && search.hints < MAX_HINTS && !self.failures.lock().contains_key(hint);
                 search.hints += 1;
@@ -210,14 +210,15 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
-                // After a hint, the round still has this controller, and asking it again could take a whole session.
+                // A controller that was tried out of turn is still queued in this round. Remove it, because a second
+                // attempt could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
             }
         }
     }
 
-    /// The error after a search without a response.
+    /// Returns the error for a search that reached no active controller. `last` is the error of the last attempt.
     pub(crate) fn exhausted(&self, last: Option<AttemptError>) -> ControllerError {
         ControllerError::Definite(match last {
             None if self.endpoints.is_empty() => "no controller is configured".to_owned(),

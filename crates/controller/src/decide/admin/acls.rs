@@ -48,7 +48,8 @@ pub(super) fn create_acls(
     draft.finish(CreateAclsResponse { results, ..Default::default() })
 }
 
-/// Each filter is applied to the ACLs as they were before the request. A filter that fails deletes nothing.
+/// Handles DeleteAcls. Each filter is matched against the ACLs as they were before the request. A filter that fails
+/// deletes nothing.
 pub(super) fn delete_acls(
     call: &Call<'_>,
     request: &DeleteAclsRequest,
@@ -77,7 +78,7 @@ pub(super) fn delete_acls(
     draft.finish(DeleteAclsResponse { filter_results, ..Default::default() })
 }
 
-/// The checks that concern the whole request.
+/// Runs the checks that can reject the whole request, such as authorization and the size limit.
 fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     if !call.is_authorized(Operation::Alter, Resource::Cluster) {
         Err(rejection(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."))
@@ -90,7 +91,8 @@ fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     }
 }
 
-/// The error for every item of the request, if the resulting ACLs would deny the nodes access to each other.
+/// Returns an error code and message if the ACLs in `draft` would deny the nodes access to each other. The caller
+/// reports that error for every item of the request.
 fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
     // The message is short enough that `MAX_ACLS` copies fit into a reply.
     const MESSAGE: &str = "Nodes do not authenticate and would be locked out. No DENY of ClusterAction may match them, and other ACLs \
@@ -148,7 +150,7 @@ pub(super) fn validate_acl(creation: &AclCreation) -> Result<Acl, RequestError> 
     }))
 }
 
-/// Creating an ACL that exists is no error.
+/// Adds an ACL to the draft. Succeeds without a change if the ACL already exists.
 fn create(draft: &mut Draft, acl: Acl, rng: &mut impl Rng) -> Result<(), RequestError> {
     if draft.image().acls.contains(&acl) {
         return Ok(());

@@ -8,7 +8,7 @@ use super::call::Call;
 use crate::decide::context::{RequestError, rejection};
 
 pub(super) struct Allowance {
-    /// `None` if there is no limit.
+    /// The client's remaining mutation quota, or `None` if no limit applies.
     balance: Option<Balance>,
     /// Whether the request's version supports THROTTLING_QUOTA_EXCEEDED. Requests of older versions are
     /// executed in full, and the client is throttled afterwards.
@@ -17,8 +17,8 @@ pub(super) struct Allowance {
 }
 
 impl Allowance {
-    /// `strict_from` is the first version of the API that can be rejected for exceeding the quota. A
-    /// request that only validates has no limit.
+    /// Creates the allowance for a request. `strict_from` is the first API version that can be rejected for exceeding
+    /// the quota. A validate-only request has no limit.
     pub fn new(call: &Call<'_>, strict_from: i16, validate_only: bool) -> Allowance {
         let balance = call.context.mutations.filter(|_| !validate_only);
         Allowance { balance, is_strict: call.version >= strict_from, has_rejected: false }

@@ -56,7 +56,7 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, String> {
     QuotaEntity::from_parts(entry.entity.iter().map(|part| (&*part.entity_type, part.entity_name.as_deref())))
 }
 
-/// The records for the values that change.
+/// Validates one entity's quota operations, and returns a record for each value that changes.
 pub(super) fn plan(
     image: &MetadataImage,
     entity: &QuotaEntity,
@@ -71,7 +71,7 @@ pub(super) fn plan(
         let (kind, value) = match QuotaKind::from_key(key).filter(|kind| entity.takes(*kind)) {
             Some(kind) if *remove => (kind, None),
             Some(kind) => (kind, Some(validate_quota(kind, *value).map_err(invalid)?)),
-            // As in Kafka, removing what is not set is no error.
+            // As in Kafka, removing an unknown quota key is not an error.
             None if *remove => continue,
             None => return Err(invalid(format!("Invalid configuration key {key}"))),
         };

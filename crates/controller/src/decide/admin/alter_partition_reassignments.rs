@@ -1,4 +1,4 @@
-//! An administrator moves partitions to other brokers, or cancels that (KIP-455).
+//! Handles AlterPartitionReassignments, which starts or cancels partition reassignments (KIP-455).
 
 use raftsman_metadata::{MetadataRecord, Operation, Resource};
 use raftsman_protocol::messages::alter_partition_reassignments::{

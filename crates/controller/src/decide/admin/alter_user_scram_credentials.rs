@@ -22,8 +22,9 @@ const MAX_BYTES: usize = 1024;
 
 type Change = Result<MetadataRecord, RequestError>;
 
-/// Returns one result for each user, with the user's first error. A user may have one change for each
-/// mechanism, and all are in one entry, so an old password never stays valid beside a new one.
+/// Handles AlterUserScramCredentials, and returns one result per user with that user's first error. A user may have one
+/// change per mechanism. All of a user's changes go into one log entry, so an old password never stays valid alongside
+/// a new one.
 pub(super) fn alter_user_scram_credentials(
     call: &Call<'_>,
     request: &AlterUserScramCredentialsRequest,

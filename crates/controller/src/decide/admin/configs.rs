@@ -37,7 +37,7 @@ pub(super) struct Alteration<'a> {
 pub(super) struct Change<'a> {
     pub(super) key: &'a str,
     pub(super) value: Option<&'a str>,
-    /// `None` if the request has an unknown operation code.
+    /// The operation, or `None` if the request has an unknown operation code.
     pub(super) kind: Option<ChangeKind>,
 }
 
@@ -101,7 +101,7 @@ pub(super) fn alter(
     draft.with_response(outcomes, validate_only)
 }
 
-/// Checks whether the client may change settings of the resource.
+/// Returns the resource that an alteration names, after checking that the client may alter its settings.
 fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigResource, RequestError> {
     let invalid = |message: String| Err(rejection(ErrorCode::InvalidRequest, message));
     let name = alteration.name;
@@ -123,9 +123,8 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
     })
 }
 
-/// Logs broker settings that will have no effect: unknown ones, which are probably typing errors
-/// but which Kafka accepts because they may belong to a plugin, and those that this version does
-/// not use yet.
+/// Warns about broker settings that will have no effect, because they are unknown or this release does not use them
+/// yet. An unknown setting is probably a typo, but Kafka accepts it because it may belong to a plugin.
 fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'a Alteration<'a>>) {
     const MAX_NAMED: usize = 5;
     let of_brokers = alterations.filter(|a| a.resource_type == ConfigResourceType::Broker.code());
@@ -390,8 +389,9 @@ pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resour
     });
     let settings: Vec<MetadataRecord> = settings.collect();
     let changed = |keys: &[&str]| changes.iter().any(|(key, _)| keys.contains(&&**key));
-    // The partitions change first. This may take several entries, and if the controller dies in
-    // between, no leader may acknowledge by a weaker rule than the elections assume.
+    // Update the partitions before the settings. The records may span several entries, and the controller may fail
+    // between them. With the opposite order, leaders could then acknowledge writes under weaker settings than elections
+    // assume.
     if changed(&[topic::MIN_INSYNC_REPLICAS.name()]) {
         clear_elr(draft, resource);
     }
@@ -424,9 +424,9 @@ fn affected_partitions(
     }
 }
 
-/// Turns a topic's leftover remote logs into backups when tiering is enabled. A leader may not have
-/// noticed that tiering was off, and its remote log must not resurrect records that were deleted
-/// meanwhile. The new version invalidates the leader's pending change.
+/// Turns a topic's leftover remote logs into backups when tiering is enabled. A leader may not have noticed that
+/// tiering was off, and its remote log must not resurrect records that were deleted meanwhile. Increasing the remote
+/// log's version invalidates any change that the leader has in flight.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };

@@ -20,7 +20,7 @@ use crate::decide::partitions::assignment::{
 use crate::decide::partitions::placement::Placement;
 use crate::decide::partitions::reassignment::target_replicas;
 
-/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+/// The first API version that supports THROTTLING_QUOTA_EXCEEDED.
 const QUOTA_ERROR_FROM: i16 = 3;
 
 pub(super) fn create_partitions(

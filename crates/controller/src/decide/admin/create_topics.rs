@@ -25,10 +25,10 @@ use crate::decide::partitions::placement::Placement;
 
 /// From this version on the response contains the topic's settings (KIP-525).
 const CONFIGS_FROM: i16 = 5;
-/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+/// The first API version that supports THROTTLING_QUOTA_EXCEEDED.
 const QUOTA_ERROR_FROM: i16 = 6;
 
-/// A checked topic with its replicas.
+/// The validated replica assignment and settings of a topic that is about to be created.
 pub(super) struct Plan {
     pub(super) replicas: Vec<Vec<BrokerId>>,
     pub(super) configs: Settings,
@@ -223,13 +223,14 @@ pub(super) fn check_name(image: &MetadataImage, name: &str) -> Result<(), Reques
     Ok(())
 }
 
-/// Rejects a name whose replicas would have the same directories as those of another topic.
+/// On a case-insensitive file system, rejects a name that differs from another topic's only in case, because the two
+/// topics would share their replica directories.
 pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, name: &str) -> Result<(), RequestError> {
     if !context.settings.is_case_insensitive {
         return Ok(());
     }
     let lowercase = name.to_ascii_lowercase();
-    // Internal topics may not exist yet.
+    // Also compare with the names of internal topics, which may not have been created yet.
     let internal = Some(&*lowercase).filter(|it| is_internal_topic(it) || *it == "__cluster_metadata");
     let mut names = image.topic_ids.keys().map(|other| &**other).chain(internal);
     let Some(other) = names.find(|other| *other != name && other.eq_ignore_ascii_case(name)) else { return Ok(()) };
@@ -240,8 +241,8 @@ pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, n
     Err(rejection(ErrorCode::InvalidTopicException, message))
 }
 
-/// A topic whose name differs from this one only in dots and underscores. Both would have the same
-/// metrics. The search continues only with prefixes of existing names.
+/// Returns an existing topic name that differs from `name` only in dots and underscores. The two topics would have the
+/// same metric names. The search skips variants that are not a prefix of an existing name.
 fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
     let begins_a_name = |start: &String| {
         let mut from_there = image.topic_ids.range::<_, str>((Bound::Included(start.as_str()), Bound::Unbounded));

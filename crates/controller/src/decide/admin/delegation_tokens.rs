@@ -26,7 +26,7 @@ const MAX_RENEWERS: usize = 100;
 const MAX_NAME_BYTES: usize = 4096;
 
 const USER: &str = "User";
-/// The times in a response with an error.
+/// The value of the timestamp fields in an error response.
 const NO_TIME: i64 = -1;
 
 pub(super) fn create(
@@ -63,7 +63,7 @@ pub(super) fn create(
     draft.finish(response)
 }
 
-/// A new token and its HMAC.
+/// Validates the request, and returns a new token and its HMAC.
 fn issue(
     call: &Call<'_>,
     request: &CreateDelegationTokenRequest,
@@ -107,7 +107,7 @@ fn issue(
     Ok((token, hmac))
 }
 
-/// An id that does not start with a dash, which tools would take for a flag.
+/// Generates a token ID. The ID never starts with a dash, which command-line tools would parse as a flag.
 fn new_id(rng: &mut impl Rng) -> String {
     loop {
         let id = Uuid::from_random(rng.random()).to_string();
@@ -135,7 +135,8 @@ pub(super) fn renew(
     })
 }
 
-/// A negative period removes the token immediately, even if it has already expired.
+/// Handles ExpireDelegationToken. A negative expiry period removes the token immediately, even if it has already
+/// expired.
 pub(super) fn expire(
     call: &Call<'_>,
     request: &ExpireDelegationTokenRequest,
@@ -165,7 +166,8 @@ pub(in crate::decide) fn remove_expired_tokens(context: &DecisionContext<'_>) ->
     draft.finish(())
 }
 
-/// The calling user, if it may make token requests. The node that received the request has checked the listener.
+/// Returns the calling user, or an error if the caller may not make token requests. The node that received the request
+/// has already checked that its listener allows them.
 fn requester<'a>(call: &Call<'a>) -> Result<&'a str, ErrorCode> {
     call.caller.token_requester().ok_or(ErrorCode::DelegationTokenRequestNotAllowed)
 }
@@ -202,7 +204,8 @@ fn expire_in(call: &Call<'_>, token: &DelegationToken, period_ms: i64) -> (Metad
     (MetadataRecord::SetDelegationToken(Arc::new(DelegationToken { expires, ..token.clone() })), expires)
 }
 
-/// The decision with the error code and the expiry for its response.
+/// Turns the result of renewing or expiring a token into a decision whose response is the error code and the expiry
+/// time.
 fn build_decision(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), ErrorCode>) -> Decision<(i16, i64)> {
     match changed {
         Ok((record, expires)) => {

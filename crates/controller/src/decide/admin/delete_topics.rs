@@ -19,9 +19,9 @@ use crate::decide::partitions::deleted;
 /// From this version on requests may name topics by id, and names in the response may be null
 /// (KIP-516).
 const TOPIC_IDS_FROM: i16 = 6;
-/// From this version on clients know TOPIC_DELETION_DISABLED.
+/// The first API version that supports TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;
-/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+/// The first API version that supports THROTTLING_QUOTA_EXCEEDED.
 const QUOTA_ERROR_FROM: i16 = 5;
 
 pub(super) fn delete_topics(
@@ -96,7 +96,8 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
     })
 }
 
-/// The Delete permission on the cluster implies Describe and Delete on every topic.
+/// Whether the caller may perform `operation` on the topic. The Delete permission on the cluster implies Describe and
+/// Delete on every topic.
 fn may(call: &Call<'_>, operation: Operation, name: &str) -> bool {
     call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (operation, Resource::Topic(name)))
 }

@@ -53,7 +53,7 @@ pub(super) fn elect_leaders(
     draft.finish(ElectLeadersResponse { replica_election_results: results, ..Default::default() })
 }
 
-/// Elects in all partitions. Those that need no election are left out of the response.
+/// Runs the election for every partition. Partitions that need no election are left out of the response.
 fn elect_everywhere(call: &Call<'_>, draft: &mut Draft, election_type: ElectionType) -> Vec<ReplicaElectionResult> {
     let image = call.context.image;
     let mut results = Vec::with_capacity(image.topic_ids.len());

@@ -60,8 +60,8 @@ pub struct Forwarded {
     pub request: KafkaRequest,
 }
 
-/// Declares the table: each API with its request, the function that decides it, and the permissions
-/// that this function checks.
+/// Declares the table of forwarded APIs. Each row has the API, its request type, its handler, and the permissions that
+/// the handler checks.
 macro_rules! apis {
     ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),*];)*) => {
         /// A request of one of the APIs that change the metadata.

@@ -23,7 +23,7 @@ use crate::decide::partitions::deleted;
 /// The limit for a restored partition's leader epoch. A billion more elections fit before the epoch overflows.
 const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
 
-/// The source that a topic of a request names, if any.
+/// Parses the backup or deleted topic from which a requested topic is to be restored, if its configs name one.
 pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, RequestError> {
     let entries = topic.configs.iter().map(|entry| (&*entry.name, entry.value.as_deref().unwrap_or_default()));
     TopicSource::from_entries(entries).map_err(invalid)
@@ -89,7 +89,7 @@ fn undelete(
         return Err(rejection(ErrorCode::UnknownTopicId, message));
     };
     let old = Resource::Topic(&kept.topic.name);
-    // Under another name, the records are subject to other ACLs.
+    // Renaming also requires Read on the old name, because different ACLs apply to the records under the new name.
     let may = call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (Operation::Delete, old))
         && (name == &*kept.topic.name || call.is_authorized(Operation::Read, old));
     if !may {

@@ -9,8 +9,8 @@ use super::call::Call;
 use crate::decide::brokers::fencing::{Absence, leave};
 use crate::decide::context::{Decision, Draft};
 
-/// The broker's replicas stay assigned to it, in case a broker with its id comes back. The broker
-/// leaves every ISR and ELR.
+/// Handles UnregisterBroker. The broker leaves every ISR and ELR. Its replicas stay assigned to it, in case a broker
+/// with the same ID comes back.
 pub(super) fn unregister_broker(
     call: &Call<'_>,
     request: &UnregisterBrokerRequest,

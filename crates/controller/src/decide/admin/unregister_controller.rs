@@ -8,7 +8,8 @@ use rand::Rng;
 use super::call::Call;
 use crate::decide::context::{Decision, Draft};
 
-/// The voters stay as they are. A controller that still runs registers again.
+/// Removes a controller's registration without changing the voter set. A controller that is still running registers
+/// again.
 pub(super) fn unregister_controller(
     call: &Call<'_>,
     request: &UnregisterControllerRequest,

@@ -42,7 +42,8 @@ pub(super) fn update_features(
         }
         if call.context.image.feature_level(&update.feature) != update.max_version_level {
             if &*update.feature == features::ELIGIBLE_LEADER_REPLICAS_VERSION {
-                // Replicas that were eligible under the earlier rule may not be under this one.
+                // Clear the ELRs, because a replica that was eligible at the old feature level may not be eligible at
+                // the new one.
                 clear_elr(&mut draft, &ConfigResource::cluster());
             }
             let name = (&update.feature).into();

@@ -7,7 +7,7 @@ use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, 
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
 use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
-/// Why a slow broker may not be demoted now.
+/// Returns the reason why a slow broker cannot be demoted now, or `None` if it can be.
 pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static str> {
     if !features::has_demotions(image) {
         return Some("demotion needs raftsman.metadata.version=4");
@@ -49,8 +49,7 @@ pub(in crate::decide) fn restore(context: &DecisionContext<'_>, id: BrokerId) ->
     draft.finish(())
 }
 
-/// Applies the demotions to what has changed since: new partitions, ISRs that have grown, and brokers
-/// that are about to stop.
+/// Reapplies the current demotions, to account for new partitions, expanded ISRs and brokers that are about to stop.
 pub(in crate::decide) fn enforce(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
     for (id, before) in &context.image.demotions {
@@ -72,7 +71,8 @@ fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
 /// most `MAX_LEADER_MOVES_PER_STEP` partitions, and `enforce` handles the rest later.
 fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     let image = draft.image().clone();
-    // Clients may not reconnect yet to a broker that has just returned, which is worse than a slow leader.
+    // Do not move leaderships to a broker that has just returned. Clients may not reconnect to it yet, which is worse
+    // than a slow leader.
     let may_take_over = |other: BrokerId| {
         image.is_active(other)
             && !image.is_demoted(other)

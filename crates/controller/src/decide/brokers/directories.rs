@@ -56,7 +56,7 @@ pub(in crate::decide) fn offline(
     Ok(draft.finish(()))
 }
 
-/// The registration after these directories have failed. `None` if it already has them as offline.
+/// Returns the registration with the `failed` directories marked offline, or `None` if they already are.
 fn with_failed(before: &BrokerRegistration, failed: &[DirectoryId]) -> Option<BrokerRegistration> {
     let mut after = before.clone();
     after.directories.retain(|directory| !failed.contains(directory));
@@ -99,8 +99,8 @@ pub(in crate::decide) fn assign(
             }
         }
     }
-    // The last leader can lead again once it is known that its replica is not in a failed
-    // directory.
+    // Retry the elections of leaderless partitions. This broker may be their last leader, and can lead again once its
+    // replica is known not to be in a failed directory.
     if context.image.broker(id).is_some_and(|broker| !broker.offline_directories.is_empty()) {
         let is_placed =
             |p: &PartitionImage| directory_of(p, id).is_some_and(|directory| directory != DirectoryId::ZERO);
@@ -110,7 +110,7 @@ pub(in crate::decide) fn assign(
     Ok(draft.finish(()))
 }
 
-/// The partition after it has lost the replica of a broker that cannot access it.
+/// Returns the partition's state after removing from the ISR and ELR a replica that its broker cannot access.
 fn withdraw_replica(
     context: &DecisionContext<'_>,
     draft: &Draft,

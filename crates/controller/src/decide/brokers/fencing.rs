@@ -23,16 +23,16 @@ pub(in crate::decide) fn fence(
     )
 }
 
-/// Handles a broker that is alive but has a disk that does not respond. It is fenced only if that
-/// helps: if a partition that it holds up has enough other replicas in sync. Otherwise nothing
-/// would proceed without it either, and three nodes on one busy disk would fence each other.
+/// Handles a live broker whose disk has stalled. The broker is fenced only if a partition that it blocks has enough
+/// other in-sync replicas to continue. Otherwise fencing would not help, and three nodes that share one busy disk would
+/// all be fenced.
 pub(in crate::decide) fn fence_stalled(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
 ) -> Result<Decision<()>, RequestError> {
     let image = context.image;
     let is_held_up = |topic: &TopicImage, partition: &PartitionImage| {
-        // A demoted broker rejoins the ISR as soon as it is needed.
+        // Count demoted brokers as in sync, because they rejoin the ISR as soon as they are needed.
         let in_sync = partition.replicas.iter().filter(|id| partition.isr.contains(id) || image.is_demoted(**id));
         let others = in_sync.filter(|id| **id != broker.broker && image.is_active(**id)).count();
         partition.has_replica(broker.broker) && others >= image.min_insync_replicas(topic, partition)
@@ -41,9 +41,9 @@ pub(in crate::decide) fn fence_stalled(
     if helps { fence(context, broker) } else { Ok(Decision::unchanged(())) }
 }
 
-/// The next step of a broker's controlled shutdown, while the broker still serves. The last step
-/// does the same as fencing. If that would change many partitions, earlier steps move the
-/// leaderships: a partition is not served until its next leader has applied the whole step.
+/// Performs the next step of a broker's controlled shutdown, while the broker still serves requests. The last step
+/// changes the partitions as fencing does. If many partitions are affected, earlier steps move the leaderships in
+/// batches, because a partition is unavailable until its new leader has applied the whole step.
 pub(in crate::decide) fn controlled_shutdown(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -76,8 +76,8 @@ pub(in crate::decide) fn controlled_shutdown(
     Ok(draft.finish(()))
 }
 
-/// Changes the partitions first and the broker's state last. So no fenced broker is in an ISR,
-/// wherever the records are split into entries.
+/// Removes a broker from its ISRs and then changes the broker's state. With this order, no fenced broker is ever in an
+/// ISR, even if the records are split across log entries.
 fn deactivate(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -95,7 +95,7 @@ fn deactivate(
     Ok(draft.finish(()))
 }
 
-/// Whether partitions wait for a broker that leaves.
+/// Whether a departing broker is expected to return, which determines whether it may stay in ELRs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::decide) enum Absence {
     /// The broker stays in the ELR of the partitions for which it has all committed records.
@@ -137,7 +137,7 @@ pub(in crate::decide) fn unfence(
     Ok(draft.finish(()))
 }
 
-/// Repeats the elections of these partitions, because logs were reported or a wait has ended.
+/// Retries the elections of these partitions, after brokers have reported their logs or an election timeout has passed.
 pub(in crate::decide) fn elect_again(context: &DecisionContext<'_>, partitions: &[TopicIdPartition]) -> Decision<()> {
     let image = context.image;
     let leaderless = partitions.iter().filter(|at| image.partition(**at).is_some_and(|state| state.leader.is_none()));
@@ -147,7 +147,7 @@ pub(in crate::decide) fn elect_again(context: &DecisionContext<'_>, partitions: 
     draft.finish(())
 }
 
-/// Elects leaders for these partitions, which have none, where that is possible now.
+/// Elects a leader for each of these leaderless partitions, where that is possible now.
 pub(in crate::decide) fn elect_leaderless(
     context: &DecisionContext<'_>,
     draft: &mut Draft,

@@ -1,4 +1,5 @@
-//! Records the generations of log directories, and recognizes directories that are older copies.
+//! Records the generations of log directories. A generation is a counter stored in the directory that only increases,
+//! so a lower value reveals a directory that was restored from an older copy.
 
 use std::collections::BTreeSet;
 
@@ -21,8 +22,8 @@ fn remembered(image: &MetadataImage, reports: &dyn BrokerReports, id: BrokerId) 
     remembered
 }
 
-/// Records the generations that brokers have reported, if they are new. A change of one broker's state
-/// records those of all brokers, because the quorum may be gone before the others stop.
+/// Records any new log directory generations that brokers have reported. This covers all brokers even when only one
+/// changes its state, because the quorum may be unavailable by the time the others stop.
 pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft) {
     for id in context.image.brokers.keys() {
         record_broker(context, draft, *id);

@@ -52,9 +52,9 @@ pub(in crate::decide) fn allocate(
     Ok(draft.finish(ProducerIdBlock { first_producer_id, count: BLOCK }))
 }
 
-/// Makes sure that no block from now on has an id below `next_producer_id`, because restored logs
-/// remember their producers. The blocks that brokers hold already may stay: they began at random, so
-/// one of them overlaps a given block of another cluster with a probability below 10⁻¹².
+/// Ensures that future blocks contain no ID below `next_producer_id`, because restored logs still have producer state
+/// for lower IDs. Blocks that brokers already hold stay valid. They start at random IDs, so the probability that one
+/// overlaps a given block of another cluster is below 10⁻¹².
 pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> Result<(), RequestError> {
     if next_producer_id > 2 * FIRST_IDS.end {
         return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));

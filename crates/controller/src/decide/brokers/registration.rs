@@ -35,8 +35,8 @@ pub struct RegisterBroker {
     pub rack: Option<Arc<str>>,
     /// The broker's online log directories.
     pub directories: Vec<DirectoryId>,
-    /// The number of log directories that cannot be used. If it is not zero, a known directory that
-    /// is not online has failed and is not lost.
+    /// The number of log directories that cannot be used. If it is not zero, a previously known directory that is
+    /// absent from `directories` is treated as failed rather than removed.
     pub offline_directories: usize,
     pub features: Vec<FeatureRange>,
     pub boot_id: Arc<str>,
@@ -189,7 +189,8 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     {
         return invalid(format!("the registration of broker {id} exceeds the size limits"));
     }
-    // A broker may lack one of Kafka's features altogether: see `features::brokers_without`.
+    // Accept a broker that does not list one of Kafka's features at all, by assuming that it supports the finalized
+    // level. See `features::brokers_without`.
     let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
@@ -219,9 +220,9 @@ fn adopt_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
     }
 }
 
-/// Removes the broker from every ISR, because it starts fenced, and from the ELR where it may lack
-/// records. Partitions that it led get another leader, or none until one is available, and always a
-/// new leader epoch: the broker never continues in an old one.
+/// Removes a registering broker from every ISR, because it starts fenced, and from the ELR of partitions for which it
+/// may lack records. Partitions that it led get another leader, or none until one is available. Their leader epoch
+/// always increases, so the broker never resumes leading in an old epoch.
 fn withdraw_replicas(
     context: &DecisionContext<'_>,
     draft: &mut Draft,
@@ -267,7 +268,8 @@ fn withdraw_replicas(
         let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
-            // The last holder stays, as the last known leader of a live partition does.
+            // Keep a possibly incomplete replica if it is the deleted partition's only one with the records, just as a
+            // live partition keeps its last known leader.
             ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
         };
@@ -307,7 +309,8 @@ fn replica_state(
         return ReplicaState::Lost;
     }
     if directory_is_gone && !some_failed {
-        // Without the directory's id, its return could not be recognized.
+        // A replica in an unknown directory is treated as lost, because the controller could not recognize that
+        // directory if it returned.
         return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
     }
     if losses.stale.contains(&known) || (known == DirectoryId::ZERO && !losses.stale.is_empty()) {
@@ -323,7 +326,7 @@ fn replica_state(
     let same_boot = !request.boot_id.is_empty() && request.boot_id == present.boot_id;
     match partition.durability {
         _ if is_clean => ReplicaState::Kept,
-        // Kafka acknowledges records before they are on the disk.
+        // A replica taken over from Kafka may lack records, because Kafka acknowledges them before they are flushed.
         _ if is_from_kafka => ReplicaState::Unsure,
         Durability::Flushed => ReplicaState::Kept,
         Durability::Written if same_boot => ReplicaState::Kept,
@@ -331,9 +334,9 @@ fn replica_state(
     }
 }
 
-/// Records the directory of the broker's replica if it is certain. A directory that may only have
-/// failed stays recorded, so that the replica is not created again in another one. A missing directory
-/// also stays recorded while there is no leader to copy from: the replica can lead again if it returns.
+/// Records which directory holds the broker's replica, if that is certain. The old assignment is kept if the directory
+/// may merely have failed, so that the replica is not recreated elsewhere. It is also kept if the directory is missing
+/// and the partition has no leader, because the replica can lead again if the directory returns.
 fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker, state: &ReplicaState) {
     if request.offline_directories > 0 {
         return;

@@ -12,8 +12,8 @@ use raftsman_types::BrokerId;
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 
 impl Controllers {
-    /// Why a controller prevents finalizing a level, if one does. For a controller that does not
-    /// respond, its stored registration is used.
+    /// Returns an error message if a controller prevents this feature level from being finalized. A controller that
+    /// does not respond is judged by its stored registration.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
         // Kafka's features add no metadata record, so a controller with unknown features can replay
         // the log at any of their levels.
@@ -39,7 +39,7 @@ impl Controllers {
     }
 }
 
-/// Kafka's message if a node does not support a level.
+/// Returns Kafka's error message if the node does not support the feature level, or `None` if it does.
 pub(in crate::decide) fn unsupported(
     node: &str,
     supported: &[FeatureRange],

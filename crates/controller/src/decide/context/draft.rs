@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-/// The records of each entry that a request leads to, and its response.
+/// The result of handling a request: the records to write, grouped into log entries, and the response.
 #[derive(Debug)]
 pub(in crate::decide) struct Decision<R> {
     pub entries: Vec<Vec<MetadataRecord>>,
@@ -25,8 +25,8 @@ impl<R> Decision<R> {
 /// same entry, an entry stays within 256 KiB.
 const DRAFT_BYTES: usize = 160 * 1024;
 
-/// Replaces `DRAFT_BYTES` within one topic's changes, which should be atomic. A message between
-/// controllers has at most 8 MiB.
+/// The entry size limit that applies instead of `DRAFT_BYTES` to the changes of one topic, which should be atomic. It
+/// stays below the 8 MiB limit of a message between controllers.
 const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
 /// Records that are being decided, and the image that includes them.
@@ -58,7 +58,7 @@ impl Draft {
         &self.image
     }
 
-    /// The image version after the entry of the next record.
+    /// Returns the version that the image will have once the entry containing the next record is applied.
     pub fn next_version(&self) -> u64 {
         self.image.version + 1
     }
@@ -104,7 +104,8 @@ impl Draft {
         }
     }
 
-    /// Like [`Draft::may_split`], between changes that belong in one entry if they can fit.
+    /// Like [`Draft::may_split`], but only splits at the larger `TOPIC_BYTES` limit. Call this between changes that
+    /// should stay in one entry if possible.
     pub fn split_if_oversized(&mut self) {
         if self.open_bytes >= TOPIC_BYTES {
             self.may_split();
@@ -126,7 +127,8 @@ impl Draft {
         self.with_response(response, false)
     }
 
-    /// The decision with this response. With `validate_only` the records are dropped.
+    /// Finishes the draft and returns a decision with this response. If `validate_only` is set, the records are
+    /// dropped.
     pub fn with_response<R>(self, response: R, validate_only: bool) -> Decision<R> {
         let entries = if validate_only { Vec::new() } else { self.into_entries() };
         Decision { entries, response }

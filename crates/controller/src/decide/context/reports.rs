@@ -6,9 +6,10 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 
 /// What brokers have told the active controller in their heartbeats, beyond what the metadata has.
 pub trait BrokerReports {
-    /// A broker's log of a partition. It is known only while the partition has no leader.
+    /// Returns what a broker has reported about its log of a partition. Logs are reported only for leaderless
+    /// partitions.
     fn log(&self, at: TopicIdPartition, broker: BrokerId) -> ReportedLog;
-    /// The time since the last new log of a partition was reported; zero if none was.
+    /// Returns the time since the latest new log report for the partition, or zero if there has been none.
     fn since_last_log(&self, at: TopicIdPartition) -> Duration;
     fn generations(&self, broker: BrokerId) -> Option<&Generations>;
     /// Whether this controller has seen the broker go away without a controlled shutdown.
@@ -19,7 +20,7 @@ pub trait BrokerReports {
 pub enum ReportedLog {
     /// The broker is not registered, or its version does not report logs.
     Unsupported,
-    /// The broker reports its log as soon as it runs and sees that the partition has no leader.
+    /// The broker has not reported its log yet. It will once it is running and sees that the partition has no leader.
     Pending,
     /// The broker has no usable replica.
     Missing,

@@ -14,10 +14,10 @@ pub struct ClusterSettings {
     pub min_insync_replicas: Option<i32>,
     pub unclean_leader_election: bool,
     pub auto_leader_rebalance: bool,
-    /// How long after a broker has returned, or a replica is in sync again, preferred replicas get
-    /// their leaderships back. Kafka checks every `leader.imbalance.check.interval.seconds` (5
-    /// minutes). The default is `reconnect.backoff.max.ms` of librdkafka: such a client does not
-    /// reconnect earlier to a broker that it found dead, and would have to wait for its new leader.
+    /// The delay before leadership returns to a preferred replica, after its broker has returned or it has rejoined the
+    /// ISR. Kafka instead checks every `leader.imbalance.check.interval.seconds` (5 minutes). The default equals
+    /// librdkafka's `reconnect.backoff.max.ms`, because such a client may take that long to reconnect to a broker that
+    /// was down, and could not reach the new leader before then.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
     /// Whether this node's file system is case-insensitive. The brokers' file systems are assumed to be alike.

@@ -1,5 +1,5 @@
-//! A leader changes its in-sync replicas (KIP-497, KIP-903, KIP-966). Epochs are compared before
-//! anything else.
+//! Handles AlterPartition, with which a leader changes its ISR (KIP-497, KIP-903, KIP-966). The request's epochs are
+//! validated first.
 
 use std::sync::Arc;
 
@@ -34,10 +34,11 @@ pub struct PartitionIsr {
     pub new_isr: Vec<BrokerReference>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the sender's log. Set to request a higher leader epoch instead of an ISR
-    /// change, which followers may do too.
+    /// The last leader epoch in the sender's log. If it is set, the request asks for a leader epoch above it instead of
+    /// an ISR change. Followers may also send such a request.
     pub log_epoch: Option<LeaderEpoch>,
-    /// Set by a sender whose replica is corrupt, instead of an ISR change: the intact replica that should lead.
+    /// The intact replica that should lead. A sender whose own replica is corrupt sets this instead of requesting an
+    /// ISR change.
     pub intact_replica: Option<BrokerId>,
 }
 
@@ -81,8 +82,8 @@ pub(in crate::decide) fn alter_partition(
     Ok(draft.finish(results))
 }
 
-/// By how much the leader epoch has to rise to be above those in the sender's log. Logs have higher
-/// epochs after the metadata was restored from a backup, or if they come from another cluster.
+/// Returns how far the partition's leader epoch must increase to exceed every epoch in the sender's log. A log can have
+/// higher epochs if the metadata was restored from a backup, or if the log comes from another cluster.
 fn epochs_missing(wanted: &PartitionIsr) -> usize {
     let missing = wanted.log_epoch.map_or(0, |epoch| i64::from(epoch.0) + 1 - i64::from(wanted.leader_epoch.0));
     usize::try_from(missing).unwrap_or(0)
@@ -132,7 +133,7 @@ fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr
     if wanted.leader_epoch < before.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
     }
-    // The leader knows a newer image, from a newer controller.
+    // An epoch above this controller's means that the sender has metadata from a newer controller.
     if wanted.leader_epoch > before.leader_epoch || wanted.partition_epoch > before.partition_epoch {
         return Err(ErrorCode::NotController);
     }
@@ -168,7 +169,8 @@ fn check_members(
         if member.broker == sender.broker {
             return member.broker_epoch == sender.broker_epoch || member.broker_epoch == BrokerEpoch::NONE;
         }
-        // A leader may hear that a follower has left the ISR before it hears that the follower's disk has failed.
+        // Also check the replica's directory. A leader may try to add a follower back to the ISR before it learns that
+        // the follower's disk has failed.
         image.broker(member.broker).is_some_and(|b| {
             b.broker_epoch == member.broker_epoch
                 && b.state == BrokerState::Unfenced

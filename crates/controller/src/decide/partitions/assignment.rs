@@ -109,8 +109,8 @@ pub(in crate::decide) fn create(
     draft.push(MetadataRecord::CreatePartition { topic_id, partition, state });
 }
 
-/// A new partition. All replicas that are active are in sync, and the first of them that is not
-/// demoted leads. At least one has to be active.
+/// Returns the initial state of a new partition. The ISR contains all replicas on active brokers, and the first of them
+/// that is not demoted leads. At least one replica must be on an active broker.
 pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();
     PartitionImage {

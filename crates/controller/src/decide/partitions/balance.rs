@@ -1,10 +1,9 @@
-//! The balancer of the cluster (`balancer.enable`): moves replicas in small steps, so that all
-//! brokers carry the same load.
+//! The cluster balancer (`balancer.enable`), which moves replicas in small steps to even out the brokers' load.
 //!
-//! [`propose_moves`] plans. That may take a while, so it runs beside the actor, which then has
-//! [`balance`] decide which proposals still fit. The moves are in the setting `balancer.moves`, so
-//! the next active controller knows which ones are the balancer's: it removes their throttles when
-//! they have ended, and cancels them when the balancer is switched off.
+//! [`propose_moves`] plans the moves. Planning can be slow, so it runs outside the actor, and [`balance`] then starts
+//! the proposed moves that are still valid. Running moves are listed in the setting `balancer.moves`, so that the next
+//! active controller knows which reassignments belong to the balancer. The controller removes their throttles when they
+//! finish, and cancels them when the balancer is disabled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +41,7 @@ pub struct LoadFigures {
     pub disks: BTreeMap<BrokerId, (Space, u64)>,
 }
 
-/// The next moves, at most as many as may begin now.
+/// Plans the next moves. Together with the running moves, they do not exceed `MAX_CONCURRENT_MOVES`.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
     let most = MAX_CONCURRENT_MOVES.saturating_sub(moves_under_way(image));
     if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {

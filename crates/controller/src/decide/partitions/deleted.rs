@@ -17,14 +17,15 @@ use crate::decide::context::{
     BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, rejection,
 };
 
-/// Beyond these numbers the oldest deleted topics expire early.
+/// The limits on deleted topics and partitions that are retained for undeletion. Above either limit, the oldest deleted
+/// topics expire early.
 const MAX_KEPT_TOPICS: usize = 1_000;
 const MAX_KEPT_PARTITIONS: usize = 50_000;
-/// Further prefixes are not tracked, so their objects are never deleted. The limit is reached only if
-/// object storage fails for a long time.
+/// The maximum number of deleted topics' object storage prefixes that await cleanup. Further prefixes are not tracked,
+/// so their objects are never deleted. The limit is reached only if object storage fails for a long time.
 const MAX_ABANDONED_PREFIXES: usize = 100_000;
 
-/// A broker's report of the replica files and remote objects of deleted topics that no longer exist.
+/// A broker's report that data of deleted topics is gone, either from its disks or from object storage.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
@@ -71,7 +72,8 @@ fn abandon_prefix(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
     }
 }
 
-/// Forgets the oldest deleted topics while there are too many, and those that have expired at `now`.
+/// Permanently removes the deleted topics that have expired at `now`, if it is given, and the oldest deleted topics
+/// that exceed the limits.
 pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
     newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
@@ -99,7 +101,7 @@ pub(in crate::decide) fn expire_topics(context: &DecisionContext<'_>) -> Decisio
     draft.finish(())
 }
 
-/// The holders of a deleted partition that can serve it now.
+/// Returns the brokers that still have a deleted partition's records and can serve them now.
 fn ready_holders(context: &DecisionContext<'_>, state: &PartitionImage) -> Vec<BrokerId> {
     let is_ready = |id: &BrokerId| {
         let directory = directory_of(state, *id).unwrap_or(DirectoryId::ZERO);
@@ -136,8 +138,8 @@ pub(in crate::decide) fn check_holders(
     Err(rejection(ErrorCode::BrokerNotAvailable, message))
 }
 
-/// Undeletes a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
-/// old leader leads if it can: it may have records that were acknowledged with `acks=1`.
+/// Undeletes a topic that has passed [`check_holders`]. Only replicas that still have the records join the ISR or ELR.
+/// The previous leader is preferred, because it may have records that were acknowledged with `acks=1`.
 pub(in crate::decide) fn undelete_topic(
     context: &DecisionContext<'_>,
     draft: &mut Draft,
@@ -159,7 +161,7 @@ pub(in crate::decide) fn undelete_topic(
     deleted.to_records(name, leaderless).for_each(|record| draft.push(record));
     draft.push(MetadataRecord::MarkUndeleted { topic_id, partitions: deleted.topic.partitions.len() as i32 });
     let Some(topic) = draft.image().topic(topic_id).cloned() else { return };
-    // The elections raise both epochs.
+    // Elect a leader for each partition, which increases both its leader epoch and its partition epoch.
     for ((index, before), old) in topic.partitions.iter().zip(deleted.topic.partitions.values()) {
         let isr = ready_holders(context, old);
         let in_failed_directory = |id: &BrokerId| context.image.is_active(*id) && !isr.contains(id);
@@ -214,7 +216,8 @@ fn after_loss(
     let Some(topic) = image.topic(at.topic_id) else {
         return state.holders().contains(&broker).then_some(MetadataRecord::DropHolder { at, broker });
     };
-    // The topic was undeleted before the loss was known.
+    // The topic was undeleted before this report arrived, so remove the lost replica from the live partition's ISR and
+    // ELR.
     let election = Election { context, draft, acceptable: &|other| other != broker && image.is_active(other) };
     let wanted = Target { isr: without(&state.isr, broker), lost: vec![broker], ..Target::default() };
     election.change_for(topic, at.partition, state, &wanted).map(MetadataRecord::ChangePartition)

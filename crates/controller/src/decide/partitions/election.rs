@@ -11,7 +11,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::outage::Outage;
 use crate::decide::context::{DecisionContext, Draft};
 
-/// The wanted leader and members of a partition. Whether they are possible is checked later.
+/// The desired leader and ISR of a partition. The election checks whether they are possible.
 #[derive(Debug, Clone, Default)]
 pub(in crate::decide) struct Target {
     pub isr: Vec<BrokerId>,
@@ -25,7 +25,8 @@ pub(in crate::decide) struct Target {
     pub leader: Option<BrokerId>,
     /// Whether any replica may lead if none has all records, whatever the topic's settings say.
     pub unclean: bool,
-    /// Whether the partition must not be left without a leader to wait for the replicas' logs.
+    /// Whether the election must finish now, instead of leaving the partition leaderless until the replicas report
+    /// their logs.
     pub is_immediate: bool,
 }
 
@@ -63,7 +64,7 @@ impl Election<'_> {
         Some(change)
     }
 
-    /// The ISR size at which the ELR is emptied. With the feature at level 0 only the last in-sync
+    /// Returns the ISR size at which the ELR is cleared. If the ELR feature is at level 0, only the last in-sync
     /// replicas stay eligible, as before KIP-966.
     fn effective_min_isr(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         let image = self.draft.image();
@@ -128,16 +129,15 @@ impl Election<'_> {
         preferred.or_else(|| self.successor(before.replicas.iter().copied().filter(is_candidate)))
     }
 
-    /// The best candidate to take over. The candidates come in the order of the assignment. A broker
-    /// that is stopping is the last choice.
+    /// Returns the best new leader among `candidates`, which must be in assignment order. A broker that is stopping is
+    /// the last choice.
     pub(super) fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
-    /// Orders candidates; the lowest is the best. Clients do not reconnect for several seconds to a
-    /// broker that was down. So a broker that has just returned leads only if there is no other,
-    /// and then the one that returned first. Otherwise the broker with the fewest leaderships is
-    /// chosen, and a demoted one last.
+    /// Returns a candidate's sort key, where the lowest is the best. Brokers that have just returned rank last, in the
+    /// order of their return, because clients take several seconds to reconnect to them. Among the other brokers,
+    /// demoted ones rank last, and those with fewer leaderships rank first.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
         if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)
@@ -146,7 +146,8 @@ impl Election<'_> {
         }
     }
 
-    /// Once a partition has a leader, replicas whose directories are missing are created again.
+    /// Resets the directory assignment of replicas whose directories are missing, so that their brokers recreate them.
+    /// This is done once the partition has a leader to copy from.
     fn forget_missing_directories(&self, partition: &mut PartitionImage) {
         let image = self.draft.image();
         for (index, id) in partition.replicas.clone().into_iter().enumerate() {
@@ -222,14 +223,15 @@ pub(in crate::decide) fn without(members: &[BrokerId], broker: BrokerId) -> Vec<
     members.iter().copied().filter(|id| *id != broker).collect()
 }
 
-/// The directory in which the metadata has a broker's replica. Zero if it is not known.
+/// Returns the log directory assigned to a broker's replica, or `None` if the broker has no replica. The ID is zero if
+/// the directory is not known.
 pub(in crate::decide) fn directory_of(partition: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
     let at = partition.replicas.iter().position(|id| *id == broker)?;
     partition.directories.get(at).copied()
 }
 
-/// Whether the broker has registered without the directory of its replica, and without a failed one.
-/// The disk was removed or replaced, or is not mounted.
+/// Whether the replica's directory is absent from the broker's registration although the broker reported no failed
+/// directory. This means that the disk was removed or replaced, or is not mounted.
 pub(in crate::decide) fn is_in_missing_directory(
     image: &MetadataImage,
     partition: &PartitionImage,
@@ -241,12 +243,13 @@ pub(in crate::decide) fn is_in_missing_directory(
 
 /// Whether the directory with a broker's replica has failed.
 pub(super) fn is_directory_offline(broker: &BrokerRegistration, partition: &PartitionImage) -> bool {
-    // The broker may not have reported the replica's directory yet.
+    // If all directories have failed, the replica is offline even if its directory has not been reported yet.
     let all_offline = broker.directories.is_empty() && !broker.offline_directories.is_empty();
     all_offline || directory_of(partition, broker.id).is_some_and(|it| broker.offline_directories.contains(&it))
 }
 
-/// The directory of a new replica on a broker with these directories. Zero if the broker has a choice.
+/// Returns the directory for a new replica if the broker has exactly one. Otherwise returns zero, and the broker
+/// chooses.
 pub(in crate::decide) fn only_directory(directories: &[DirectoryId]) -> DirectoryId {
     match directories {
         [only] => *only,

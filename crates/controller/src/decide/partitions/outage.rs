@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 use super::election::{Election, Target, directory_of, is_in_missing_directory};
 use crate::decide::context::{Liveness, ReportedLog};
 
-/// How long a broker that has just returned waits for a second candidate.
+/// How long an election waits for a second candidate if its only candidate is a broker that has just returned.
 const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a running broker may take to report its log, or to be unfenced.
 const RUNNING_BROKER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ impl<'a> Outage<'a> {
     ) -> Outage<'a> {
         let at = TopicIdPartition { topic_id: topic.id, partition };
         let reports = election.context.reports;
-        // A registering broker's last report is from its previous start.
+        // Ignore a registering broker's last log report, because it was sent before the broker restarted.
         let log = |id| if wanted.registering == Some(id) { ReportedLog::Pending } else { reports.log(at, id) };
         let logs = before.replicas.iter().map(|id| (*id, log(*id))).collect();
         let since_last_log = reports.since_last_log(at);
@@ -83,8 +83,9 @@ impl<'a> Outage<'a> {
         leader.map(|leader| Elected { leader, is_unclean: true })
     }
 
-    /// The last leader, if no replica is eligible. If it is known to lack committed records, it is a
-    /// candidate only while a replica that has them can take its place.
+    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. If its log is known
+    /// to lack committed records, it is returned only if a replica with those records is available to be elected
+    /// instead.
     fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let id = leaderless.last_known_leader?;
         if !leaderless.elr.is_empty() || !self.can_serve(id) {
@@ -96,8 +97,9 @@ impl<'a> Outage<'a> {
         self.witnesses_against(id).any(|witness| self.can_serve(witness)).then_some(id)
     }
 
-    /// The most complete of the `trusted` candidates (the ELR or the last known leader). Another replica takes its
-    /// place only if it provably has more, because a higher epoch alone can belong to a divergent log.
+    /// Returns the `trusted` candidate (an ELR member or the last known leader) with the most complete log. Another
+    /// replica is chosen instead only if it provably has more records. A higher epoch alone is no proof, because it can
+    /// belong to a divergent log.
     fn best_of_trusted(&self, trusted: &[BrokerId]) -> Option<BrokerId> {
         let best = self.most_complete(trusted)?;
         let Some(log) = self.log(best) else { return (!self.must_wait(trusted, &[])).then_some(best) };
@@ -220,7 +222,8 @@ impl<'a> Outage<'a> {
         self.election.successor(candidates.iter().copied().filter(|id| self.position(*id, candidates) == best))
     }
 
-    /// The position of a candidate's log. All are equal if one of the candidates cannot report its log.
+    /// Returns a key that orders candidates by the completeness of their logs. If any candidate does not support log
+    /// reports, returns `None` for all of them, so that they compare equal.
     fn position(&self, id: BrokerId, candidates: &[BrokerId]) -> Option<impl Ord + use<>> {
         let log = self.log(id).filter(|_| !self.has_unsupported(candidates))?;
         Some((!self.is_proven_incomplete(id), log.position()))
@@ -258,16 +261,18 @@ impl<'a> Outage<'a> {
         self.wanted.registering == Some(id) || (is_alive && !(context.is_stopping)(id))
     }
 
-    /// Whether a broker of a cluster that was taken over from Kafka has yet to register, or has just
-    /// done so. All partitions begin without a leader there, and the first broker would win them all.
+    /// Whether a broker has yet to register, or has only just registered, after a takeover from Kafka. Elections wait
+    /// for such brokers, because all partitions start leaderless after a takeover and the first broker to register
+    /// would otherwise lead them all.
     fn is_arriving(&self, id: BrokerId) -> bool {
         let Some((origin, broker)) = self.image.origin.zip(self.image.broker(id)) else { return false };
         let is_starting = broker.state == BrokerState::Fenced && (self.election.context.liveness)(id) != Liveness::Gone;
         origin.is_source_of(broker) || is_starting
     }
 
-    /// Whether a `candidate` that may be stale or nearly empty should wait for an absent replica. Only a complete
-    /// replica on a running broker is awaited without a limit, for example while its disk is repaired.
+    /// Whether the election should wait for the `absent` replica instead of electing a `candidate` that may be stale or
+    /// nearly empty. The wait is unlimited only for a complete replica on a running broker, for example while its disk
+    /// is repaired.
     fn may_return(&self, absent: BrokerId, is_complete: bool, candidate: BrokerId) -> bool {
         let is_running = self.is_running(absent);
         let is_missing = is_in_missing_directory(self.image, self.before, absent);
@@ -276,12 +281,13 @@ impl<'a> Outage<'a> {
         }
         let has_failed = !is_running && self.election.context.reports.has_failed(absent);
         let timeout = if has_failed { FAILED_BROKER_TIMEOUT } else { MAINTENANCE_TIMEOUT };
-        // Only the candidate's log report makes the controller repeat the election after the timeout.
+        // Do not wait if the candidate cannot report its log, because only a log report makes the controller retry the
+        // election after the timeout.
         self.image.broker(absent).is_some() && self.since_last_log < timeout && !self.has_unsupported(&[candidate])
     }
 
-    /// A replica that would start empty. Unless an operator forces the election, it is elected only if no
-    /// other broker, running or not, may have records.
+    /// Returns a last-resort candidate that would lead with an empty log. Unless an operator forces the election, there
+    /// is such a candidate only if no other broker, running or not, may have records.
     fn empty_candidate(&self) -> Option<BrokerId> {
         let image = self.image;
         let replicas = &self.before.replicas;

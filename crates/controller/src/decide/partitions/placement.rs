@@ -26,8 +26,8 @@ struct Candidate {
 }
 
 impl Placement {
-    /// Considers all registered brokers but cordoned ones. Those that cannot lead now get replicas
-    /// only if there are not enough others.
+    /// Creates a placement over all registered brokers that are not cordoned. Inactive brokers get replicas only if
+    /// there are not enough active ones.
     pub fn new(image: &MetadataImage) -> Placement {
         let candidates = image
             .brokers
@@ -46,7 +46,7 @@ impl Placement {
         Placement { candidates }
     }
 
-    /// The reason, in Kafka's words, if a partition with this many replicas cannot be placed.
+    /// Returns Kafka's error message if a partition with this replication factor cannot be placed.
     pub fn problem(&self, replication_factor: usize) -> Option<String> {
         let reason = if !self.candidates.iter().any(|candidate| candidate.active) {
             "All brokers are currently fenced, or have all their log directories cordoned.".to_owned()
@@ -72,8 +72,8 @@ impl Placement {
         }
     }
 
-    /// The replicas of the next partition, the preferred leader first. There are fewer than asked
-    /// for only if [`problem`](Placement::problem) reports one.
+    /// Chooses the replicas of the next partition, with the preferred leader first. Returns fewer than
+    /// `replication_factor` only if [`problem`](Placement::problem) returns an error message.
     pub fn place(&mut self, replication_factor: usize, rng: &mut impl Rng) -> Vec<BrokerId> {
         self.candidates.iter_mut().for_each(|candidate| candidate.tiebreaker = rng.next_u64());
         let mut replicas: Vec<BrokerId> = Vec::with_capacity(replication_factor.min(self.candidates.len()));
@@ -84,7 +84,8 @@ impl Placement {
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
-                // Prefer brokers with more leaders, because the others will soon get another replica as leaders.
+                // On a tie, prefer the broker that leads more partitions. Brokers that lead fewer will soon be chosen
+                // as leaders, which also gives them another replica.
                 (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };

@@ -14,8 +14,8 @@ pub(in crate::decide) fn target_replicas(state: &PartitionImage) -> Vec<BrokerId
     state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
 }
 
-/// The partition after a move to these replicas has started. A second move continues from the state
-/// of the first.
+/// Returns the partition's state after starting a reassignment to these replicas. If a reassignment is already in
+/// progress, the new one starts from its intermediate state.
 pub(in crate::decide) fn start_reassignment(
     image: &MetadataImage,
     topic: &TopicImage,
@@ -46,7 +46,7 @@ pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) 
     }
 }
 
-/// The partition with its move completed, if that is possible now; otherwise unchanged.
+/// Completes the partition's reassignment if that is possible now, and returns the resulting state.
 pub(in crate::decide) fn maybe_complete_reassignment(
     context: &DecisionContext<'_>,
     draft: &Draft,
@@ -67,8 +67,8 @@ pub(in crate::decide) fn maybe_complete_reassignment(
     retain_replicas(context, draft, topic, index, &state, &stays)
 }
 
-/// The partition with only its original replicas. `None` if that would lose committed records and
-/// `may_lose` is false.
+/// Returns the partition's state after reverting to its original replicas, or `None` if that would lose committed
+/// records and `may_lose` is false.
 pub(in crate::decide) fn cancel_reassignment(
     context: &DecisionContext<'_>,
     draft: &Draft,
@@ -86,8 +86,8 @@ pub(in crate::decide) fn cancel_reassignment(
     is_possible.then_some(after)
 }
 
-/// The partition with only the replicas that stay. If the leader does not stay, another in-sync
-/// replica leads.
+/// Returns the partition's state with only the retained replicas. If the leader is removed, another in-sync replica
+/// becomes the leader.
 fn retain_replicas(
     context: &DecisionContext<'_>,
     draft: &Draft,

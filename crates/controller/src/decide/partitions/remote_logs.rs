@@ -1,5 +1,6 @@
-//! A leader updates the pointers to its partitions' remote logs. These checks are the only fencing
-//! of object storage: an object is visible only once a pointer refers to it.
+//! Handles a leader's request to update the metadata that points to its partitions' remote logs. An uploaded object
+//! becomes visible only once the metadata refers to it, so these checks are the only fencing of stale leaders' writes
+//! to object storage.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -49,7 +50,7 @@ fn alter_one(
     let state = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     match wanted.leader_epoch.cmp(&state.leader_epoch) {
         Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
-        // The leader knows a newer image, from a newer controller.
+        // A higher epoch means that the sender has metadata from a newer controller.
         Ordering::Greater => return Err(ErrorCode::NotController),
         Ordering::Equal if state.leader != Some(sender) => return Err(ErrorCode::NotLeaderOrFollower),
         Ordering::Equal => {}

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use super::sealed::{seal, unseal};
 
-/// The name of the file, and the key of the count in the store.
+/// The name of the marker file, which is also the key under which the store keeps its write count.
 pub(super) const NAME: &str = "writes";
 
 pub(super) fn encode(writes: u64) -> Vec<u8> {
@@ -28,7 +28,8 @@ pub(super) struct FlushMarker {
 }
 
 impl FlushMarker {
-    /// The count is 0 in a store of release 0.2.0, and if the file is corrupt.
+    /// Opens or creates the marker file. The write count is 0 if the file is corrupt, or if the store was written by
+    /// release 0.2.0, which had no marker.
     pub fn open(store: &Path) -> io::Result<FlushMarker> {
         let path = store.join(NAME);
         let mut file = File::options().read(true).write(true).create(true).truncate(false).open(&path)?;
@@ -46,7 +47,8 @@ impl FlushMarker {
         self.writes
     }
 
-    /// Never lowers the count, so that a loss is found again at the next startup.
+    /// Raises the recorded write count to `writes`. The count never decreases, so that lost writes are detected again
+    /// at the next startup.
     pub fn advance(&mut self, writes: u64) -> io::Result<()> {
         if writes > self.writes {
             self.file.write_all_at(&encode(writes), 0)?;

@@ -20,10 +20,10 @@ struct FlushTimes {
     last: Option<Range<Instant>>,
 }
 
-/// The thread that flushes. Everything that is written during a flush shares the next one.
+/// Flushes the store on a dedicated thread. All writes made during one flush are covered by the next flush.
 ///
-/// After a failed flush every later one fails as well. A retry might wrongly succeed, because the
-/// kernel drops the unwritten pages.
+/// Once a flush fails, all later flushes fail too. A retry might falsely succeed, because the kernel drops the
+/// unwritten pages.
 pub(in crate::raft) struct GroupCommit {
     queue: Mutex<Option<SyncSender<Completion>>>,
     thread: Mutex<Option<JoinHandle<()>>>,

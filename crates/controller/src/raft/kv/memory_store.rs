@@ -14,7 +14,7 @@ pub(in crate::raft) struct MemoryStore {
 }
 
 impl MemoryStore {
-    /// The store as a restart finds it after a power cut now.
+    /// Returns a copy of the store with only the synced data, as a restart would find it after a power failure.
     pub fn after_power_cut(&self) -> MemoryStore {
         let durable = self.state.lock().unwrap().1.clone();
         MemoryStore { state: Mutex::new((durable.clone(), durable)) }

@@ -1,5 +1,5 @@
-//! Adds checksums to values. A checksum covers the key and the value, for log entries also the
-//! index and term. So a reader notices if the store mixed up values.
+//! Adds checksums to stored values. A checksum covers the key and the value, and for log entries also the index and
+//! term, so a reader detects a value that the store returns under the wrong key.
 
 use std::io;
 
@@ -40,7 +40,7 @@ pub(in crate::raft) fn seal_chunks(index: u64, term: u64, entry: &[u8]) -> io::R
     seal_pieces(index, term, entry, MAX_CHUNK_BYTES)
 }
 
-/// Like [`seal_chunks`], with another chunk size, as earlier releases used.
+/// Like [`seal_chunks`], but takes the chunk size as a parameter. Earlier releases used a different size.
 pub(in crate::raft) fn seal_pieces(
     index: u64,
     term: u64,

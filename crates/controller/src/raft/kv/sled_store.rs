@@ -37,8 +37,8 @@ impl SledStore {
     /// Opens the store in a directory, or creates it.
     ///
     /// # Errors
-    /// Errors of sled or the file system, for example if another process has the store open.
-    /// Corruption if the store lacks writes that it had flushed.
+    /// Fails on a sled or I/O error, for example if another process has the store open. Returns a corruption error if
+    /// the store has lost writes that it had flushed.
     pub fn open(path: &Path) -> io::Result<SledStore> {
         let store = SledStore::open_incomplete(path)?;
         let writes = *store.writes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -116,9 +116,9 @@ impl SledStore {
 }
 
 impl Drop for SledStore {
-    /// When the last reference is dropped, sled syncs its file, and panics if that fails. In a
-    /// release build this ends the process while it is reporting why it stops. So on a failed disk
-    /// the store is never dropped.
+    /// Syncs the store, and leaks sled's handle if that fails. sled syncs its file when its last reference is dropped,
+    /// and panics on failure. In a release build, that panic would abort the process while it is reporting why it
+    /// stops.
     fn drop(&mut self) {
         if let Err(error) = self.sync() {
             tracing::warn!(path = %self.path.display(), "the metadata store is left as it is, it cannot be flushed: {error}");
@@ -127,13 +127,13 @@ impl Drop for SledStore {
     }
 }
 
-/// Waits briefly for the lock. If a controller is stopped and started again in one process, the
-/// last references to its old store are still being dropped.
+/// Opens sled, waiting briefly for its file lock. If a controller is restarted within one process, the old store may
+/// still hold that lock while its last references are dropped.
 fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     let started = Instant::now();
     loop {
         match open_guarded(path) {
-            // sled reports a held lock as `Other`, which no error of the operating system has.
+            // sled reports a held file lock as `ErrorKind::Other`, a kind that operating system errors never have.
             Err(error) if error.kind() == io::ErrorKind::Other && started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }
@@ -142,9 +142,8 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     }
 }
 
-/// Removes snapshots of sled's page table that a power cut or a full disk left unfinished. sled
-/// would take one for the newest and report corruption, although the log that they are made from is
-/// intact.
+/// Removes snapshots of sled's page table that a power failure or a full disk left unfinished. sled would load such a
+/// file as its newest snapshot and report corruption, although its log is intact.
 fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
     let mut unfinished = Vec::new();
     for entry in fs::read_dir(path)? {
@@ -158,7 +157,8 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
     if unfinished.is_empty() {
         return Ok(());
     }
-    // Another process that has the store open may be writing these snapshots now. sled reports the lock later.
+    // Take sled's file lock first, because another process that has the store open may be writing these snapshots. If
+    // the lock is held, do nothing: opening sled reports the conflict later.
     let _lock = match File::open(path.join("db")) {
         Ok(db) => match rustix::fs::flock(&db, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => Some(db),
@@ -176,14 +176,15 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
 
 fn open_guarded(path: &Path) -> io::Result<sled::Db> {
     remove_unfinished_snapshots(path)?;
-    // sled panics on some kinds of corruption. The error fails startup, and says what to do.
+    // sled panics on some kinds of corruption, so convert a panic into a corruption error.
     let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
     });
     opened.map_err(|_| corruption("store", "sled cannot read it"))?.map_err(of_sled)
 }
 
-/// Keeps the errors of the file system as they are: a full disk is not corruption.
+/// Converts a sled error to an I/O error. File system errors are passed through, so that a full disk is not mistaken
+/// for corruption.
 fn of_sled(error: sled::Error) -> io::Error {
     match error {
         sled::Error::Io(error)

@@ -49,7 +49,8 @@ impl Quorum {
         if state.leads_in_term.is_none() || !is_voter(self.node_id()) {
             return BTreeMap::new();
         }
-        // An initial controller that is an observer may have been removed by request.
+        // Do not report an initial controller that is now an observer, because an operator may have removed it from the
+        // voters.
         let mut absent = self.address_book.initial_voters().clone();
         absent.retain(|id, _| members(*id).next().is_none());
         absent.extend(self.in_other_clusters.lock().clone());

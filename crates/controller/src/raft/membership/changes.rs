@@ -76,7 +76,8 @@ impl Quorum {
                 let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
                 let mut gone: BTreeSet<RaftId> = same_node.map(|(id, _)| *id).collect();
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
-                    // Controllers that were removed and stopped are still listed as learners.
+                    // Remove the learners that do not respond. Controllers that were removed and stopped stay listed as
+                    // learners.
                     let responses = self.describe_members(&metrics).await;
                     gone.extend(learners.iter().filter(|id| responses.iter().all(|response| response.raft_id != **id)));
                 }
@@ -94,7 +95,8 @@ impl Quorum {
         if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
     }
 
-    /// The address of a member that still runs, although another process reports that it has moved.
+    /// Checks whether member `raft_id` is still running at its `known` address, although another process claims that
+    /// the member has moved. If so, returns the address at which the original responded.
     async fn original_of(&self, raft_id: RaftId, known: &QuorumNode, moved: &QuorumNode) -> Option<String> {
         if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
             return None;
@@ -165,8 +167,8 @@ impl Quorum {
         false
     }
 
-    /// Makes one membership change and waits for it. With `retain` removed voters stay as learners. Failures are
-    /// logged; the caller tries again later.
+    /// Makes one membership change, waits for it, and returns whether it succeeded. If `retain` is set, removed voters
+    /// stay as learners. Failures are logged, and the caller retries later.
     pub(super) async fn change(&self, change: ChangeMembers<RaftId, QuorumNode>, retain: bool) -> bool {
         let what = format!("{change:?}");
         match timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await {
@@ -201,7 +203,7 @@ impl Quorum {
             }
             let now = metrics.borrow().clone();
             self.contacts.compare_logs(&now);
-            // Skip this round while an AddRaftVoter or RemoveRaftVoter request holds the lock.
+            // Skip this round while an AddRaftVoter or RemoveRaftVoter request holds `changing_voters`.
             if let Ok(_guard) = self.changing_voters.try_lock() {
                 if let Some(change) = self.due_change(&now, &self.listed_voters(&now).await).await {
                     self.change(change, false).await;
@@ -214,7 +216,7 @@ impl Quorum {
         }
     }
 
-    /// Ensures that each listed `node.id` has one voter, and that no others vote.
+    /// Removes voters so that each `node.id` in `controller.quorum.voters` has only one, and no other node votes.
     async fn remove_wrong_voters(&self, membership: &Membership) {
         let node_of = |id| Some((id, membership.get_node(&id)?));
         let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect();
@@ -227,8 +229,8 @@ impl Quorum {
         let alive = responses.iter().map(|response| response.raft_id).collect();
         let gone = stale_voters(&voters, &alive);
         let demoted = unlisted(&voters, &responses);
-        // A voter without a process is removed completely. An unlisted one stays a learner, because
-        // it still needs the metadata.
+        // A stale voter, whose process is gone, is removed completely. A voter that is missing from
+        // `controller.quorum.voters` becomes a learner, because it still needs the metadata.
         let (removed, retain) = if gone.is_empty() { (demoted, true) } else { (gone, false) };
         if removed.is_empty() {
             return;
@@ -244,13 +246,14 @@ impl Quorum {
         let own = self.address_book.listed();
         let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
         if own.len() <= 1 {
-            // A list that names only this controller configures a single-node cluster. Others may have joined since,
-            // and a request may have removed this controller from the voters.
+            // Ignore a voter list that names only this controller, which configures a single-node cluster. Other
+            // controllers may have joined since, and an operator may have removed this one from the voters.
             BTreeSet::new()
         } else if voters.contains(&metrics.id) {
             own.into_keys().collect()
         } else {
-            // A leader that was removed from the voters leads until it stops, and its list is outdated.
+            // This leader was removed from the voters, but leads until it stops. Its own `controller.quorum.voters` is
+            // outdated, so use the lists of the current voters.
             listed_by_all(&voters, &self.describe_members(metrics).await)
         }
     }

@@ -11,7 +11,8 @@ use crate::raft::quorum::description::Description;
 
 /// Requests are retried, because a cached connection may be stale and a busy controller may respond late.
 const ATTEMPTS: usize = 3;
-/// A new cluster asks only once for its feature levels and initial users, so it waits longer.
+/// The number of attempts during cluster formation. It is higher, because a new cluster collects the controllers'
+/// features and initial users only once.
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {

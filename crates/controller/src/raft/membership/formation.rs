@@ -27,10 +27,10 @@ use crate::raft::types::{QuorumNode, RaftId};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(50);
-/// How long a `node.id` may be in use elsewhere before this process stops. A node that is being
-/// replaced is gone by then.
+/// How long this controller keeps retrying while another process uses its `node.id`, before it stops. The delay gives a
+/// node that is being replaced time to exit.
 const REJECTED_FOR: Duration = Duration::from_secs(5);
-/// How long a reason to wait has to last before it is logged.
+/// How long a controller waits for a cluster before it logs the reason for waiting.
 const LOG_AFTER: Duration = Duration::from_secs(1);
 
 /// What a controller that looks for a cluster remembers between two attempts.
@@ -69,7 +69,7 @@ impl Search {
     }
 }
 
-/// A problem that becomes an error once it has lasted without interruption.
+/// Tracks how long a problem has persisted without interruption, so that only a persistent problem becomes an error.
 #[derive(Debug, Default)]
 struct LastingError(Option<Instant>);
 
@@ -121,7 +121,7 @@ impl Quorum {
         }
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
         let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
-        // Former members of a re-formed quorum come last.
+        // Prefer the most recently re-formed quorum, so that members of the quorum that it replaced come last.
         others.sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
@@ -176,8 +176,9 @@ impl Quorum {
         wait_reason.sentence()
     }
 
-    /// Whether this controller has the lowest id of a majority of listed voters with empty logs,
-    /// and the others have had time to appear.
+    /// Whether this controller should form the cluster now. A majority of the configured voters must be present with
+    /// empty logs, this controller must have the lowest ID among them, and the remaining voters must have had time to
+    /// start.
     fn may_form(&self, others: &[Description], search: &mut Search) -> bool {
         let own = self.address_book.own().node_id;
         let candidates: Vec<BrokerId> = others
@@ -189,16 +190,17 @@ impl Quorum {
         search.majority.may_form(own, &candidates, self.address_book.initial_voters().len(), Instant::now())
     }
 
-    /// Only controllers with the same voter list form a cluster, because majorities of different lists may not overlap.
-    /// A controller that responds at another node's address has a wrong `node.id`, and is left out.
+    /// Whether this controller may form a cluster with `other`. Both need the same voter list, because majorities of
+    /// different lists may not overlap. A controller that responds at another node's address has a wrong `node.id`, and
+    /// is left out.
     fn may_form_with(&self, other: &Description) -> bool {
         let own = self.address_book.initial_voters();
         let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
         other.pristine && !other.lost_log && is_at_listed_address && own.keys().eq(&other.listed)
     }
 
-    /// Collects promises. With a majority, initializes the cluster with the controllers that
-    /// promised.
+    /// Asks the other controllers to promise to form a cluster only with this one. If a majority promises, initializes
+    /// the cluster with those controllers.
     async fn form(&self, others: &[Description], configured: Option<&str>, search: &mut Search) -> Result<(), String> {
         let own_id = self.identity.raft_id();
         let own = self.address_book.own().clone();
@@ -262,8 +264,9 @@ impl Quorum {
         }
     }
 
-    /// Handles a candidate's request for a promise, and returns whether it is granted. Only the same candidate can
-    /// replace an earlier promise: its new request proves that it has abandoned the earlier attempt.
+    /// Handles a candidate's request that this controller promise to form a cluster only with that candidate. Returns
+    /// whether the promise is granted. An earlier promise can be replaced only by the same candidate, whose new request
+    /// proves that it has abandoned its earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
         if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
             return Ok(false);
@@ -279,7 +282,8 @@ impl Quorum {
         Ok(bound.await? == Some(wanted))
     }
 
-    /// Binds this controller to the cluster of another one, and asks its leader to join.
+    /// Binds this controller to the cluster that `member` belongs to, and sends a join request to that cluster's
+    /// leader.
     async fn join_cluster_of(
         &self,
         member: &Description,
@@ -297,7 +301,8 @@ impl Quorum {
         }
         let joined = Binding { cluster_id: cluster_id.as_str().into(), promised_to: None };
         let promise_is_void = |promised_to: RaftId| {
-            // The candidate has joined this cluster, so it never formed the cluster that the promise was for.
+            // If the candidate that received this controller's promise has joined this cluster, it never formed its own
+            // cluster, so the promise no longer applies.
             others.iter().any(|o| o.raft_id == promised_to && o.cluster_id.as_deref() == Some(&cluster_id))
         };
         let own_id = self.identity.raft_id();
@@ -327,6 +332,8 @@ impl Quorum {
         }
     }
 
+    /// Sends a join request to the leader that `member` knows of.
+    ///
     /// # Errors
     /// The leader has kept rejecting this controller for [`REJECTED_FOR`].
     pub(super) async fn ask_to_join(
@@ -335,7 +342,7 @@ impl Quorum {
         member: &Description,
         search: &mut Search,
     ) -> Result<(), String> {
-        // There is no leader during an election. The loop will ask again.
+        // During an election there is no leader, so send the request to `member` itself. The caller retries.
         let address = match &member.leader {
             Some((id, leader)) => self.locate(*id, leader).await,
             None => member.address.clone(),

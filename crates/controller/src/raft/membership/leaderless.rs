@@ -14,12 +14,12 @@ use crate::raft::quorum::description::Description;
 use crate::raft::quorum::participation::Participation;
 use crate::raft::types::{Membership, QuorumNode, RaftId, format_address};
 
-/// How long there has to be no leader before it is logged. An election takes less.
+/// How long the quorum must be leaderless before that is logged. A normal election finishes sooner.
 const LOG_AFTER: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Quorum {
-    /// While there is no leader, logs once for each reason which voters are missing. Also logs when
+    /// Logs which voters are missing while the quorum has no leader, without repeating the same message. Also logs when
     /// this controller becomes a voter.
     pub async fn log_while_leaderless(self: Arc<Quorum>) {
         let mut wait_log = WaitLog::once(LOG_AFTER);

@@ -7,8 +7,8 @@ use tokio::time::Instant;
 /// together is formed with all of them.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Decides whether enough of the listed voters are present to form a cluster. Pure. There is no
-/// time limit: a voter may appear hours later.
+/// Decides whether enough of the listed voters are present to form a cluster. It does no I/O. There is no time limit: a
+/// voter may appear hours later.
 #[derive(Debug, Default)]
 pub(super) struct Majority {
     since: Option<Instant>,

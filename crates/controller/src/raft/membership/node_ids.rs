@@ -1,5 +1,5 @@
-//! Detects mixed-up `node.id`s by the responses at the addresses of `controller.quorum.voters`.
-//! Pure.
+//! Detects misconfigured `node.id`s by checking which node responds at each address in `controller.quorum.voters`. This
+//! module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,8 +33,9 @@ pub(super) fn find_node_id_conflict(
     ))
 }
 
-/// Voters whose `node.id` belongs to another live voter. A node that started with a copied id leaves such a voter
-/// behind when the id is corrected. A stale voter never votes, but raises the size of a majority.
+/// Returns the stale voters, whose `node.id` belongs to another voter that is alive. A node that started with a copied
+/// ID leaves such a voter behind when its ID is corrected. A stale voter never votes, but increases the size of a
+/// majority.
 pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet<RaftId>) -> BTreeSet<RaftId> {
     let has_live_duplicate = |id: &RaftId, node_id: &BrokerId| {
         voters.iter().any(|(other, n)| other != id && n == node_id && alive.contains(other))
@@ -43,9 +44,9 @@ pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet
     stale_voters.map(|(id, _)| *id).collect()
 }
 
-/// Voters that are not in `controller.quorum.voters`. A list applies only if it names a majority of the voters, and
-/// every controller in it votes, responds and has the same list. A list that was changed on only some nodes has no
-/// effect.
+/// Returns the voters that are not in `controller.quorum.voters`. A configured list applies only if it names a majority
+/// of the voters, and every controller in it is a voter, responds and has the same list. A list that was changed on
+/// only some nodes therefore has no effect.
 pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Description]) -> BTreeSet<RaftId> {
     let votes = |response: &&Description| voters.get(&response.raft_id) == Some(&response.node.node_id);
     let is_agreed = |list: &BTreeSet<BrokerId>| {
@@ -63,7 +64,8 @@ pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Descrip
     voters.iter().filter(|(_, node_id)| !list.contains(node_id)).map(|(id, _)| *id).collect()
 }
 
-/// The nodes in `controller.quorum.voters` of every voter. Empty if a voter does not respond.
+/// Returns the nodes that every voter lists in its `controller.quorum.voters`, or an empty set if any voter does not
+/// respond.
 pub(super) fn listed_by_all(voters: &BTreeSet<RaftId>, responses: &[Description]) -> BTreeSet<BrokerId> {
     let list_of =
         |id: &RaftId| responses.iter().find(|response| response.raft_id == *id).map(|response| response.listed.clone());

@@ -1,4 +1,4 @@
-//! Re-forms a quorum that has lost its majority from one stopped controller.
+//! Uses the metadata of one stopped controller to re-form a quorum that has lost its majority.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -14,7 +14,8 @@ use crate::raft::quorum::description::Description;
 use crate::raft::storage::stopped::{LastState, StoppedController};
 use crate::raft::types::format_address;
 
-/// The timeout is long, because a running controller that is overlooked will be excluded from the quorum.
+/// How long to wait for another controller's response. The timeout is long, because a running controller that is
+/// overlooked will be excluded from the re-formed quorum.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running controller that has the metadata of a cluster.

@@ -1,4 +1,4 @@
-//! Keeps a member in its quorum: repeats the verification of its metadata directory, and asks to join
+//! Keeps this controller in its quorum. The controller periodically verifies its metadata directory, and asks to join
 //! again if the quorum has a leader that does not contact it.
 
 use std::sync::Arc;
@@ -49,7 +49,7 @@ impl Quorum {
         let mut informed = self.verification.leader_known_to.subscribe();
         while informed.wait_for(Option::is_some).await.is_ok() {
             let mut search = Search::new();
-            // Only a controller that was removed logs that it has joined.
+            // Unless this controller was removed, treat it as already admitted, so that it does not log a new join.
             search.is_admitted = self.participation() != Participation::Replaced;
             loop {
                 let member = informed.borrow().clone().filter(|_| !self.has_leader());

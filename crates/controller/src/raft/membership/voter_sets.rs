@@ -1,7 +1,7 @@
-//! Rules about voters and the learners that replace them. Pure.
+//! Rules about voters and the learners that replace them. This module does no I/O.
 //!
-//! A node that loses its disk returns with a new Raft id. While that id replaces the old one, the
-//! membership is joint: it has two sets of voters, and the node appears under both ids.
+//! A node that loses its disk returns with a new Raft id. While that id replaces the old one, the membership is joint:
+//! it has two sets of voters, and the node appears under both ids.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,8 @@ fn voters_of(membership: &Membership, node_id: BrokerId) -> BTreeSet<RaftId> {
     membership.voter_ids().filter(|id| membership.get_node(id).is_some_and(|node| node.node_id == node_id)).collect()
 }
 
-/// Whether a member should vote, because it is listed or its node is a voter, but does not yet.
+/// Whether a member should be a voter but is not one yet. A member should be a voter if it is listed in
+/// `controller.quorum.voters`, or if its node is a voter under any Raft id.
 pub(in crate::raft) fn awaits_promotion(
     membership: &Membership,
     (raft_id, node_id): (RaftId, BrokerId),
@@ -31,7 +32,8 @@ pub(in crate::raft) fn awaits_promotion(
     (is_listed && !votes) || voters.iter().any(|id| *id != raft_id)
 }
 
-/// The change that is due for a learner that awaits promotion. `alive` are the members that respond.
+/// Returns the membership change, if any, that promotes or removes a learner that awaits promotion. `alive` holds the
+/// members that respond.
 pub(super) fn change_for_learner(
     membership: &Membership,
     learner: RaftId,
@@ -41,8 +43,8 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // Promote only if the change can be committed now. A pending change would still depend on the learner after its
-        // node has returned with the original disk.
+        // Promote the learner only if the change can be committed now. If the node restarted with its original disk,
+        // the learner would be gone, but an uncommitted change would still need the learner's acknowledgement.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))

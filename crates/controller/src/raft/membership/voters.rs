@@ -34,7 +34,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Whether a controller can become a voter.
 enum Candidate {
     Ready(RaftId),
-    /// Contains the reason, which is reported if the request times out.
+    /// The controller is not ready. The string is the reason, which is reported if the request times out.
     NotYet(String),
 }
 
@@ -42,7 +42,7 @@ fn rejected<T>(code: ErrorCode, message: String) -> Result<T, RequestError> {
     Err(RequestError { code, message })
 }
 
-/// The voters with their directories, for messages.
+/// Formats the node ids and directory ids of the voters for an error message.
 fn names(membership: &Membership) -> String {
     let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
     let name = |node: &QuorumNode| format!("{} (directory id {})", node.node_id, node.directory_id);
@@ -50,10 +50,11 @@ fn names(membership: &Membership) -> String {
 }
 
 impl Quorum {
-    /// Makes a controller that follows the metadata a voter, once it has caught up.
+    /// Promotes a learner to a voter once the learner has caught up with the metadata log.
     ///
     /// # Errors
-    /// Errors have Kafka's codes. Only `RequestTimedOut` may mean that the change is made later.
+    /// Errors have Kafka's codes. After `RequestTimedOut` the change may still take effect; after any other error it
+    /// does not.
     pub async fn add_voter(
         &self,
         node_id: BrokerId,
@@ -128,7 +129,8 @@ impl Quorum {
         let responses = self.describe_members(&metrics).await;
         self.check_unlisted(&responses)?;
         let membership = metrics.membership_config.membership();
-        // Clients see no directory id for a voter that comes from `controller.quorum.voters`.
+        // A zero directory id matches any directory, because clients see no directory id for a voter that comes from
+        // `controller.quorum.voters`.
         let is_its_directory = |id: DirectoryId| directory_id == DirectoryId::ZERO || id == directory_id;
         let is_meant = |id: &RaftId| {
             membership.get_node(id).is_some_and(|node| node.node_id == node_id && is_its_directory(node.directory_id))
@@ -187,7 +189,7 @@ impl Quorum {
     }
 
     async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
-        // A leader that removes itself may get no response, although the change is made.
+        // Read the outcome from the metrics: a leader that removes itself may get no response even on success.
         let is_made = |metrics: &Metrics| {
             let stored = &metrics.membership_config;
             *stored.log_id() <= metrics.last_applied && *stored.membership().get_joint_config() == [voters.clone()]

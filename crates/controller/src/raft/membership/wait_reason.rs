@@ -1,4 +1,4 @@
-//! Describes in one sentence what a controller without a cluster is waiting for. Pure.
+//! Describes in one sentence what a controller without a cluster is waiting for. This module does no I/O.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -18,7 +18,7 @@ pub(super) struct WaitReason<'a> {
     pub bootstrap: Vec<String>,
     /// The other controllers that respond.
     pub others: &'a [Description],
-    /// The cluster that this controller has promised to help form, and the candidate.
+    /// The id of the cluster that this controller has promised to help form, and the controller that is forming it.
     pub promised: Option<(&'a str, RaftId)>,
     /// Evidence that this controller was in a cluster before, if its metadata log is empty now.
     pub lost_log: Option<&'a str>,
@@ -111,7 +111,7 @@ impl WaitReason<'_> {
         !self.listed.is_empty() && !other.listed.is_empty() && !self.listed.keys().eq(&other.listed)
     }
 
-    /// The configured controllers that do not respond.
+    /// Describes which of the configured controllers do not respond.
     fn absent(&self) -> String {
         let responds = |address: &String| self.others.iter().any(|other| other.address == *address);
         let listed = self.listed.iter().filter(|(id, _)| **id != self.own);
@@ -125,7 +125,7 @@ impl WaitReason<'_> {
     }
 }
 
-/// How messages name a controller.
+/// Formats a controller's node id and address for a message.
 pub(super) fn name(controller: &Description) -> String {
     format!("node {} at {}", controller.node.node_id, controller.address)
 }

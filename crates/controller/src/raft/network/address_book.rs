@@ -7,10 +7,10 @@ use raftsman_types::BrokerId;
 use crate::config::{ControllerConfig, Voter};
 use crate::raft::types::{QuorumNode, format_address};
 
-/// The addresses of the controllers. The configured address of a listed voter is tried first,
-/// because operators who move controllers change the configuration. If the member is not there, the
-/// address that it reported when it joined is tried, because only its own file may have been
-/// changed. Last comes a new address that no leader has recorded yet.
+/// The addresses of the controllers. A member can have up to three addresses, which are tried in turn. The first is the
+/// address in `controller.quorum.voters`, because operators who move a controller update that setting. The second is
+/// the address that the member reported when it joined, because the operator may have updated only that member's
+/// configuration. The third is a newly reported address that no leader has recorded yet.
 #[derive(Debug)]
 pub(in crate::raft) struct AddressBook {
     voters: BTreeMap<BrokerId, (String, u16)>,
@@ -22,7 +22,7 @@ pub(in crate::raft) struct AddressBook {
     reform_command: String,
     /// How often each member was not found at its most likely address.
     misses: RwLock<BTreeMap<BrokerId, usize>>,
-    /// Members that have moved: their entry in the membership, and the one that they report now.
+    /// For each member whose address has changed: its entry in the Raft membership, and the entry that it reports now.
     moves: RwLock<BTreeMap<BrokerId, (QuorumNode, QuorumNode)>>,
 }
 
@@ -65,7 +65,7 @@ impl AddressBook {
         self.earlier_life.as_deref()
     }
 
-    /// `controller.quorum.voters` with their addresses.
+    /// Returns the `host:port` address of each voter in `controller.quorum.voters`.
     pub fn listed(&self) -> BTreeMap<BrokerId, String> {
         self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect()
     }
@@ -107,8 +107,8 @@ impl AddressBook {
         }
     }
 
-    /// Notes the address that a member reports. Only a leader can record it in the membership, and the
-    /// election of that leader may need the member's vote.
+    /// Remembers the address that a member reports, if it differs from the address in the Raft membership. Only a
+    /// leader can update the membership, and electing a leader may require reaching this member first.
     pub fn note_reported(&self, known: Option<&QuorumNode>, reported: &QuorumNode) {
         if let Some(known) = known.filter(|known| *known != reported) {
             self.moves.write().insert(known.node_id, (known.clone(), reported.clone()));

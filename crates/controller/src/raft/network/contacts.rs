@@ -5,15 +5,14 @@ use tokio::time::Instant;
 
 use crate::raft::types::{LogId, Metrics, RaftId, Vote};
 
-/// When this controller, as the leader, last heard from each member, and when that member last had
-/// the whole log.
+/// Tracks, while this controller is the leader, when each member last responded and when it was last caught up.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct Contacts(Mutex<ContactState>);
 
 #[derive(Debug, Default)]
 struct ContactState {
     by_member: BTreeMap<RaftId, Contact>,
-    /// The time of the last comparison, and the end of the log then.
+    /// When `compare_logs` last ran, and the leader's last log index at that time.
     last_check: Option<(Instant, u64)>,
 }
 
@@ -35,15 +34,16 @@ impl Contacts {
         self.0.lock().by_member.entry(member).or_default().matched = log_id.map(|log_id| (vote, log_id));
     }
 
-    /// Whether the member has acknowledged this entry to the leader with this vote.
+    /// Whether the member has acknowledged the log up to `log_id` during the leadership that `vote` identifies.
     pub fn has_matched(&self, member: RaftId, vote: Vote, log_id: Option<LogId>) -> bool {
         self.of(member).matched.is_some_and(|(then, matched)| then == vote && log_id <= Some(matched))
     }
 
     /// Compares the members' logs with the leader's. The leader calls this several times a second.
     ///
-    /// A member that has reached the leader's log end of the last comparison counts as caught up at
-    /// that time. Otherwise no member would ever catch up with a leader that writes all the time.
+    /// If a member has reached the index at which the leader's log ended during the previous call, the member is
+    /// considered caught up as of that call. Otherwise no member would ever catch up with a leader that writes all the
+    /// time.
     pub fn compare_logs(&self, metrics: &Metrics) {
         let Some(replication) = &metrics.replication else { return };
         let now = (Instant::now(), metrics.last_log_index.unwrap_or(0));

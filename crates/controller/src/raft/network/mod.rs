@@ -43,8 +43,7 @@ use peers::{Peers, channel, client};
 /// would lag behind.
 const RETRY: Duration = Duration::from_millis(50);
 
-/// The size from which an append may take longer than a heartbeat interval, and how long it may
-/// take.
+/// An append of at least this size may take up to `LARGE_APPEND_TIMEOUT` instead of one heartbeat interval.
 const LARGE_APPEND_BYTES: usize = 32 << 10;
 const LARGE_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -92,13 +91,13 @@ pub(super) struct Network {
     peers: Arc<Peers>,
     target: RaftId,
     node: QuorumNode,
-    /// The address at which the member was last looked for, and a client for it.
+    /// The member's most recently tried address, and a client for that address.
     connection: Option<(String, RaftClient<Channel>)>,
     large_append: Option<LargeAppend>,
 }
 
-/// An append that may outlast its deadline, the heartbeat interval. When openraft repeats it, the
-/// first attempt is awaited. Otherwise a large entry would never get across a slow link.
+/// An AppendEntries call that keeps running past openraft's deadline of one heartbeat interval. When openraft retries
+/// the append, the retry waits for this call. Otherwise a large entry would never get across a slow link.
 struct LargeAppend {
     /// Identifies the append: the leader's vote, the previous log id, and the id of the last entry.
     identity: (Vote, Option<LogId>, Option<LogId>),
@@ -132,8 +131,8 @@ impl Network {
         Ok(self.connection.insert((address, made)).1.clone())
     }
 
-    /// On a secured listener, votes reuse the shared connection. openraft creates a `Network` for each vote, and a TLS
-    /// handshake and authentication take longer than an election round.
+    /// Returns the client for a vote request, which reuses the shared connection if the listener is secured. openraft
+    /// creates a `Network` for each vote, and a TLS handshake and authentication take longer than an election round.
     fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
         if !matches!(self.peers.security, Security::Plaintext) {
             let address = self.address_book.address_of(&self.node);
@@ -142,8 +141,9 @@ impl Network {
         self.client()
     }
 
-    /// Notes what the member has acknowledged. openraft asserts that a member never loses such an entry, and would not
-    /// send it again in the same term. If the member has lost one, the leader therefore starts a new term.
+    /// Records the entries that the member has acknowledged, and returns the response to pass to openraft. If the
+    /// member has lost an acknowledged entry, the returned response forces a new term, because openraft asserts that
+    /// such a loss never happens and would not resend the entry in the same term.
     fn track_progress(
         &self,
         rpc: &AppendEntriesRequest<TypeConfig>,

@@ -87,7 +87,7 @@ async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
     match tokio::time::timeout(LIVENESS_WINDOW, connection.read(&mut first)).await {
         Ok(Ok(0) | Err(_)) => Dial::ConnectionRefused,
-        // The other side sends something, or waits for us.
+        // The peer has sent data or has kept the connection open, so it is alive.
         Ok(Ok(_)) | Err(_) => Dial::Connected,
     }
 }

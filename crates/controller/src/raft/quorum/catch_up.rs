@@ -11,7 +11,7 @@ use super::Quorum;
 use crate::raft::types::TypeConfig;
 
 pub(in crate::raft) struct CatchUp {
-    /// The log index that has to be applied; `u64::MAX` until a leader is known.
+    /// The log index that this controller must apply to be caught up. It is `u64::MAX` until a leader is known.
     target: AtomicU64,
     target_changed: Notify,
     is_complete: watch::Sender<bool>,
@@ -26,11 +26,12 @@ impl CatchUp {
         }
     }
 
-    /// The catch-up target that a leader's request implies. A leader knows the commit index only after it has committed
-    /// an entry of its own term.
+    /// Returns the log index that this controller must apply to be caught up with the leader that sent `request`.
+    /// Returns `None` until the leader has committed an entry of its own term, because only then does the leader know
+    /// the commit index.
     pub fn target_of(request: &AppendEntriesRequest<TypeConfig>) -> Option<u64> {
         let committed = request.leader_commit.filter(|id| id.leader_id.term == request.vote.leader_id.term)?;
-        // After a restart, the commit index that the leader has stored may be behind its log.
+        // Include the request's last entry, because a restarted leader's stored commit index may lag behind its log.
         let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         Some(committed.index.max(last.map_or(0, |id| id.index)))
     }
@@ -71,7 +72,7 @@ impl Quorum {
     }
 
     pub async fn wait_until_caught_up(&self) {
-        // The sender lives as long as the quorum.
+        // The wait cannot fail, because `self` owns the channel's sender.
         let _ = self.catch_up.is_complete.subscribe().wait_for(|is_complete| *is_complete).await;
     }
 

@@ -1,5 +1,4 @@
-//! Measures the round-trip time to the other controllers. openraft's speed and the timeouts depend
-//! on it.
+//! Measures the round-trip time to the other controllers. The result scales openraft's clock and the timeouts.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -39,14 +38,14 @@ impl Distances {
     }
 }
 
-/// The factor by which openraft's clock has to be slower. One of its heartbeat intervals then lasts
-/// two round trips.
+/// Returns the factor by which to slow down openraft's clock so that a heartbeat interval lasts at least two round
+/// trips.
 fn pace_for(round_trip: Duration, heartbeat: Duration) -> f64 {
     (2.0 * round_trip.div_duration_f64(heartbeat)).max(1.0)
 }
 
 impl Quorum {
-    /// Measures the distance to the other controllers, and sets the speed of this thread's Raft.
+    /// Periodically measures the round-trip time to the other controllers, and adjusts openraft's clock to match.
     pub async fn measure_distances(self: Arc<Quorum>) {
         let mut distances = Distances::default();
         let mut last_pace = 1.0;
@@ -62,7 +61,7 @@ impl Quorum {
             self.farthest.send_replace(farthest);
             self.update_pace();
             let pace = pace_for(farthest, self.heartbeat_interval());
-            // Small changes come from a busy machine and are not logged.
+            // Log only when the slowdown factor crosses 2, because a busy machine causes smaller changes.
             if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("the round-trip time between controllers is {farthest:.0?}: adjusting Raft's timeouts");
             }
@@ -97,7 +96,7 @@ impl Quorum {
     /// Measures a round trip on an open connection.
     async fn round_trip(&self, address: &str) -> Option<Duration> {
         let mut client = self.peers.client(address).ok()?;
-        // The first request may have to connect first.
+        // Use the faster of two requests, because the first one may include the time to connect.
         let mut quickest = None;
         for _ in 0..2 {
             let asked = Instant::now();

@@ -1,19 +1,16 @@
 //! Replaces a dead leader within tens of milliseconds.
 //!
-//! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a
-//! follower waits for the lease and its own timeout. So every member keeps a stream open to the
-//! leader. If the stream breaks and a new connection fails, the leader is dead. The surviving
-//! members then tell each other how long their logs are. Each calls one election, because a
-//! candidate's own vote ends its lease check. After that only the member with the best log repeats
-//! the election until there is a leader. If all repeated it, one with a shorter log and a higher id
-//! would keep winning against the best one. A report by another member alone starts no election,
+//! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a follower waits for the
+//! lease and its own timeout. So every member keeps a stream open to the leader. If the stream breaks and a new
+//! connection fails, the leader is dead. The surviving members then tell each other how long their logs are. Each calls
+//! one election, because a candidate's own vote stops it from honoring the dead leader's lease. After that only the
+//! member with the best log repeats the election until there is a leader. If all repeated it, one with a shorter log
+//! and a higher id would keep winning against the best one. A report by another member alone starts no election,
 //! because the leader may be alive.
 //!
-//! A leader whose node is demoted is replaced in the same way, because openraft cannot transfer a
-//! leadership.
+//! A leader whose node is demoted is replaced in the same way, because openraft cannot transfer a leadership.
 //!
-//! The times here are for controllers that are close to each other. `with_distance` extends them
-//! for distant ones.
+//! The timeouts here are for controllers that are close to each other. `with_distance` extends them for distant ones.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -44,7 +41,8 @@ const FLUSHES_PER_ELECTION: u32 = 4;
 const FAST_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before the broken stream of a live leader is opened again.
 const REOPEN: Duration = Duration::from_millis(20);
-/// How long a controller may take to accept a connection. A killed container never refuses one.
+/// How long a controller may take to accept a connection. Connections to a killed container hang instead of being
+/// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
 /// The time between attempts to replace a demoted leader. Each may interrupt its leadership.
@@ -55,7 +53,7 @@ const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 enum Role {
     /// This member has the best log, and starts elections until it leads.
     Lead,
-    /// Another member's log is better.
+    /// This member waits, because another member's log is more up to date.
     Wait,
     /// This member is not a voter, or no majority responds.
     Watch,
@@ -101,7 +99,7 @@ impl Quorum {
             () = self.wait_until_handover_due(node, *handover_at) => false,
             changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
         };
-        // If the leader lost its disk, a new member responds at its address.
+        // A different Raft id at the leader's address means that the leader's node has restarted without its disk.
         let is_gone = is_other_member && *watched == Some(leader);
         if is_gone || self.is_dead_everywhere(node).await {
             tracing::info!(
@@ -174,8 +172,8 @@ impl Quorum {
         pb::Envelope { cluster_id, from: self.identity.raft_id(), to }
     }
 
-    /// Calls elections until there is a leader. In the first round every member calls one, to end
-    /// its lease check.
+    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. In the first round
+    /// every voter starts one, because voting for itself stops a voter from honoring the old leader's lease.
     async fn replace(&self, dead: RaftId) {
         let give_up = Instant::now() + FAST_ELECTION_TIMEOUT;
         let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
@@ -236,10 +234,10 @@ impl Quorum {
         }
     }
 
-    /// Repeats the election with growing pauses. An election that is repeated before the votes of
-    /// the last one are on the disks cancels that one and gives all members more to write. The time
-    /// that this member's own vote takes to be written shows how long a round lasts now: the other
-    /// members write a vote after it, and then this one writes again, as the leader.
+    /// Repeats the election with a growing backoff. Repeating it before the previous votes are flushed would cancel the
+    /// previous election and give all members more to write. The length of a round is estimated from the time that this
+    /// member needs to flush its own vote: after that flush, the other members flush their votes, and then this member
+    /// flushes again as the leader.
     async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let deadline = Instant::now() + round_timeout;
@@ -296,8 +294,8 @@ impl Quorum {
         asked.filter_map(std::future::ready).collect().await
     }
 
-    /// The log position of one voter. A cached connection may lead to a process that has restarted
-    /// since; then the second attempt opens a new one. The voter may also have another address.
+    /// Asks one voter for its log position. Tries each of the voter's addresses twice, because the first attempt may
+    /// use a cached connection to a process that has since restarted.
     async fn position(&self, id: RaftId, node: &QuorumNode, dead: Option<RaftId>) -> Option<pb::LogPositionReply> {
         for attempt in 0..2 * self.address_book.addresses_of(node).len() {
             let address = self.address_book.address_of(node);

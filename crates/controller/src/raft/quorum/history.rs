@@ -57,7 +57,7 @@ impl LogReport {
     }
 }
 
-/// Whether no log can contain both entries. Within one log, leader ids never decrease.
+/// Whether two log ids cannot belong to the same log, given that leader ids never decrease within a log.
 pub(super) fn contradict(a: LogId, b: LogId) -> bool {
     (a.index <= b.index && a.leader_id > b.leader_id) || (a.index >= b.index && a.leader_id < b.leader_id)
 }
@@ -100,7 +100,7 @@ impl Quorum {
         Ok(compare(own.and_then(|own| own.log_id).as_ref().map(log_id_from_pb), stored, theirs))
     }
 
-    /// This member's report for a member with the checkpoint `theirs`.
+    /// Builds a report on this member's log, including how the log compares with the requester's checkpoint `theirs`.
     pub(in crate::raft) fn log_report(&self, theirs: Option<pb::Checkpoint>) -> io::Result<pb::LogReport> {
         let stored = self.metrics().borrow().membership_config.clone();
         let mut report = pb::LogReport {

@@ -11,7 +11,7 @@ pub struct RaftMeasures {
     pub last_index: u64,
     pub committed_index: u64,
     pub applied_index: u64,
-    /// Elections whose winner this controller has seen since it started.
+    /// The number of elections whose winner this controller has seen since it started.
     pub elections: u64,
 }
 
@@ -25,7 +25,7 @@ impl Quorum {
         }
     }
 
-    /// `None` if Raft has stopped. Waits until Raft has time to respond.
+    /// Returns the current Raft measurements, or `None` if Raft has stopped. Waits if the Raft task is busy.
     pub async fn measure(&self) -> Option<RaftMeasures> {
         let committed = self.raft.with_raft_state(|state| state.committed.map(|id| id.index)).await.ok()?;
         let metrics = self.metrics().borrow().clone();
@@ -39,7 +39,7 @@ impl Quorum {
     }
 }
 
-/// How many partitions this entry gives a leader that may lack committed records.
+/// Counts the unclean leader elections in this entry, whose new partition leaders may lack committed records.
 pub(super) fn unclean_elections(entry: &MetadataEntry) -> u64 {
     let is_unclean = |record: &&MetadataRecord| match record {
         MetadataRecord::ChangePartition(change) => {

@@ -57,7 +57,7 @@ const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long Raft may take to stop. It may be waiting for a disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The remedy for a store that fails while the controller runs.
+/// The advice in the error message when the metadata store fails while the controller is running.
 const RESTART: &str = "Check the disk, and start the node again";
 
 /// This controller's part of the quorum: Raft and everything that it needs.
@@ -73,7 +73,7 @@ pub(crate) struct Quorum {
     pub(super) verification: Verification,
     acknowledgements: Arc<Acknowledgements>,
     last_checkpoint: Mutex<Option<Checkpoint>>,
-    /// Distinguishes this process from a copy of its node. Never 0.
+    /// A nonzero id that distinguishes this process from one that runs on a copy of the same metadata directory.
     process_id: u64,
     pub authorizer: Authorizer,
     pub(super) initial_users: ScramUsers,
@@ -94,8 +94,8 @@ pub(crate) struct Quorum {
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the store is stuck.
     stalled: watch::Sender<bool>,
-    /// If no majority has responded to a leader for this long, the leader may have been replaced without knowing.
-    /// Measured on openraft's clock.
+    /// How long a leader may go without a response from a majority before it assumes that it may have been replaced.
+    /// The time is measured on openraft's clock.
     quorum_silence: Duration,
     /// The newest term in which this controller leads, and since when.
     leads_since: Mutex<(u64, Instant)>,
@@ -169,7 +169,7 @@ impl Quorum {
         let raft = Raft::new(identity.raft_id(), Arc::new(raft_config), network, storage.log, storage.state_machine)
             .await
             .map_err(|e| format!("Raft cannot start: {e}"))?;
-        // Wait for a response from Raft, which has published its first metrics by then.
+        // Make one call to the Raft task, to ensure that the task has published its first metrics.
         raft.is_initialized().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         raft.runtime_config().elect(is_new);
         Ok(Arc::new(Quorum {
@@ -226,7 +226,7 @@ impl Quorum {
         &self.feed
     }
 
-    /// Contains the reason once this controller has stopped with a fatal error.
+    /// Subscribes to the fatal error that stops this controller. The value is `None` until such an error occurs.
     pub fn watch_failure(&self) -> watch::Receiver<Option<String>> {
         self.failure.subscribe()
     }
@@ -253,7 +253,7 @@ impl Quorum {
         let writing = tokio::time::timeout(PROPOSAL_TIMEOUT, self.raft.client_write(encoded));
         let written = tokio::select! {
             written = writing => written,
-            // The other controllers go on without this one, and may have the entry.
+            // The local store has stalled, but the other controllers may have the entry and may still commit it.
             () = self.wait_for_stall() => return Proposal::Unknown,
         };
         match written {
@@ -275,9 +275,9 @@ impl Quorum {
         }
     }
 
-    /// Sends heartbeats while this controller leads. openraft's own would be too rare with a
-    /// slowed-down clock. A leader with a stalled store sends none, so that the others replace it:
-    /// a flush that Raft does not wait for would not stop Raft.
+    /// Sends heartbeats while this controller is the leader. openraft's own heartbeats would be too infrequent when its
+    /// clock is slowed down. No heartbeats are sent while the store is stalled, so that the other voters elect a new
+    /// leader. This needs an explicit check, because Raft keeps running if it is not waiting for the stuck flush.
     pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
         let mut metrics = self.metrics();
         while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {
@@ -289,9 +289,8 @@ impl Quorum {
         }
     }
 
-    /// Watches the store. If it does not respond for as long as the other controllers need to elect
-    /// another leader, this controller stops leading and reports nothing until the store responds
-    /// again.
+    /// Detects a stalled metadata store. If a flush takes as long as the other controllers need to elect a new leader,
+    /// this controller stops acting as the leader and reports no leader until the flush completes.
     pub async fn watch_store(self: Arc<Quorum>) {
         loop {
             let waited = self.log.flush_duration();
@@ -316,7 +315,7 @@ impl Quorum {
 
     /// Returns when the store no longer responds.
     async fn wait_for_stall(&self) {
-        // The sender lives as long as the quorum.
+        // The wait cannot fail, because `self` owns the channel's sender.
         let _ = self.watch_stalls().wait_for(|stalled| *stalled).await;
     }
 
@@ -331,8 +330,8 @@ impl Quorum {
         self.log.is_pristine()
     }
 
-    /// Makes a snapshot when the entries since the last one exceed a size. Raft only counts
-    /// entries.
+    /// Triggers a snapshot whenever the entries since the last snapshot reach `limit_bytes`. openraft's own snapshot
+    /// policy considers only the number of entries.
     pub async fn snapshot_by_size(self: Arc<Quorum>, limit_bytes: u64) {
         let mut versions = self.feed.watch_version();
         while versions.changed().await.is_ok() {
@@ -344,8 +343,8 @@ impl Quorum {
         }
     }
 
-    /// The only voter makes a snapshot before it stops. If its store turns out to be corrupt, no other
-    /// controller has the metadata.
+    /// Takes a snapshot before shutdown if this controller is the only voter. If its store later turns out to be
+    /// corrupt, there is no other voter to recover the metadata from.
     pub async fn snapshot_if_alone(&self) {
         let mut metrics = self.metrics();
         let now = metrics.borrow().clone();

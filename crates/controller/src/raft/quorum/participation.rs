@@ -1,9 +1,10 @@
-//! Decides from the other controllers' descriptions whether this one may take part in elections. Pure.
+//! Decides from the other controllers' descriptions whether this one may take part in elections. This module does no
+//! I/O.
 //!
-//! Raft is safe only if no voter forgets anything. A voter that has forgotten entries could elect a
-//! candidate that lacks them, so it abstains until it has caught up. The exception is when all voters
-//! respond: no newer log can appear then, and it supports the newest. That is how a cluster starts
-//! after all its nodes were restored from snapshots.
+//! Raft is safe only if no voter forgets anything. A voter that has forgotten entries could elect a candidate that
+//! lacks them, so it abstains until it has caught up. The exception is when all voters respond: no newer log can appear
+//! then, so the voter may vote for the candidate with the newest log. That is how a cluster starts after all its nodes
+//! were restored from snapshots.
 
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::BrokerId;
@@ -20,7 +21,7 @@ pub(in crate::raft) enum Participation {
     Full,
     /// The log lacks committed entries that this controller has acknowledged.
     Outdated {
-        /// The end of the newest log, if all voters respond.
+        /// The last log id of the most up-to-date voter, or `None` unless all voters have responded.
         newest: Option<LogId>,
     },
     /// The quorum has removed this controller's Raft id, but its own log does not say so.
@@ -38,7 +39,7 @@ impl Participation {
     }
 }
 
-/// Why this controller has to stop, with the controller whose response proves the conflict.
+/// A conflict that forces this controller to stop. Each variant holds the peer response that revealed the conflict.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Conflict<'a> {
     /// Another process runs with this controller's Raft id.
@@ -79,7 +80,8 @@ impl Own<'_> {
             .iter()
             .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
             .partition(|response| response.raft_id == self.raft_id);
-        // Of two processes with one Raft id, the one that is verified and that the others can reach keeps running.
+        // If two processes have the same Raft id, this process stops if it is still unverified or if the other process
+        // responds at this controller's advertised address.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
                 && (self.participation == Participation::Unverified || other.address == self.address)
@@ -98,7 +100,8 @@ impl Own<'_> {
         peers.retain(|peer| peer.log.reformed_at_ms >= self.log.reformed_at_ms || self.log.has_member(peer.raft_id));
         let (diverged, peers): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
-        // Between two leaders, the one with more voters prevails.
+        // A diverged history wins if a majority of the voters has diverged, or if its leader has at least as many
+        // voters as this controller's quorum. If this controller has a leader too, the other leader needs more voters.
         let prevails = |other: &&&Description| {
             is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
@@ -147,7 +150,7 @@ impl Own<'_> {
         if peers.iter().any(|peer| claims_leadership(peer)) {
             return false;
         }
-        // A voter that is about to start may be the only one that knows of a rollback.
+        // Give absent voters time to start: one of them may be the only voter that knows that a log was rolled back.
         self.has_waited || self.all_respond(&self.log, peers)
     }
 
@@ -156,8 +159,8 @@ impl Own<'_> {
         is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
     }
 
-    /// Whether the node of each voter in `log` responds. A node may respond under a new id that `log` has as a member:
-    /// the leader that added that id had all committed entries of the old one.
+    /// Whether the node of every voter in `log` has responded. A response under a new Raft id is accepted if `log`
+    /// lists that id as a member, because the leader that added the new id had all committed entries of the old id.
     fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
         let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
         log.voters.iter().all(|voter| {
@@ -166,7 +169,8 @@ impl Own<'_> {
         })
     }
 
-    /// The former members of this re-formed quorum that run release 0.2.0, and so do not stop.
+    /// Returns the controllers that were left out when this quorum was re-formed and that run release 0.2.0. That
+    /// release does not detect the re-forming, so these controllers keep running.
     pub fn former_members<'a>(&self, responses: &'a [Description]) -> Vec<&'a Description> {
         let is_former = |other: &&Description| {
             let mut ids = other.leader.iter().map(|(id, _)| *id).chain([other.raft_id]);

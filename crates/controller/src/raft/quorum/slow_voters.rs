@@ -49,7 +49,8 @@ impl Quorum {
         self.update_pace();
     }
 
-    /// Asks the voters for their flush times while the majority is slow, late or without a leader.
+    /// Polls the voters for their flush times while there is no leader, the majority's acknowledgements are late, or
+    /// the majority's disks are known to be slow.
     pub async fn measure_flush_times(self: Arc<Quorum>) {
         let late = 3 * self.heartbeat_interval();
         let is_due = |metrics: &Metrics| {

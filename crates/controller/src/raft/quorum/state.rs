@@ -16,7 +16,7 @@ use crate::raft::types::{Metrics, QuorumNode, RaftId, Vote};
 /// The quorum as this controller sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct QuorumState {
-    /// The term in which this controller leads. `None` if it does not, or if no majority responds.
+    /// The term in which this controller is the leader. `None` if it is not the leader, or if no majority responds.
     pub leads_in_term: Option<u64>,
     /// The leader, if known.
     pub leader: Option<QuorumNode>,
@@ -103,8 +103,9 @@ impl Quorum {
         let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
         // Raft is blocked while its store is stalled, so its metrics, including the leadership, may be stale.
         let is_out = is_partitioned || *self.stalled.borrow();
-        // With a slow disk, the metrics show a new leader only seconds later. Meanwhile the brokers
-        // would send their heartbeats here, and the new leader would fence them all.
+        // Prefer a newer leader that has sent a request to this controller. With a slow disk, the metrics show that
+        // leader only seconds later. Meanwhile brokers would send their heartbeats here, and the new leader would fence
+        // them all.
         let successor = self.announced_leader.borrow().filter(|vote| *vote > metrics.vote);
         let leads = metrics.state == ServerState::Leader && !is_out && successor.is_none();
         let leader = successor.map(|vote| vote.leader_id.node_id).or(metrics.current_leader).filter(|_| !is_out);

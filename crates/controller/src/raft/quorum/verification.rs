@@ -25,11 +25,11 @@ use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_a
 
 /// The shortest time between two flushes of the acknowledgements.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a starting majority waits for the other voters.
+/// How long this controller waits at startup for the remaining voters once a majority has responded.
 const GRACE: Duration = Duration::from_millis(400);
 
 pub(in crate::raft) struct Verification {
-    /// `None` until the other controllers have been asked for the first time.
+    /// Whether this controller may take part in elections. `None` until it has first queried the other controllers.
     participation: watch::Sender<Option<Participation>>,
     /// When a leader's request was last accepted.
     leader_heard: parking_lot::Mutex<Option<Instant>>,
@@ -37,16 +37,17 @@ pub(in crate::raft) struct Verification {
     majority_since: OnceLock<Instant>,
     /// Whether the leader's `controller.quorum.voters` lacks this node, so that the leader will not promote it.
     is_unlisted: AtomicBool,
-    /// Running former members of this re-formed quorum.
+    /// The controllers that were left out when this quorum was re-formed, but are still running.
     pub former_members: parking_lot::Mutex<Vec<Description>>,
-    /// Notified when another controller has committed entries that this one lacks.
+    /// Triggers a verification. It is notified when another controller has committed entries that this one lacks.
     pub is_due: Notify,
-    /// A controller that knows a leader, while no leader contacts this one.
+    /// A peer that knows the current leader. It is set only while no leader contacts this controller.
     pub leader_known_to: watch::Sender<Option<Description>>,
 }
 
 impl Verification {
-    /// A controller that has never belonged to a cluster has nothing to verify.
+    /// Creates the initial state. A controller that has never belonged to a cluster (`is_new`) has nothing to verify,
+    /// and may vote immediately.
     pub fn new(is_new: bool) -> Verification {
         Verification {
             participation: watch::Sender::new(is_new.then_some(Participation::Full)),
@@ -78,7 +79,8 @@ impl Quorum {
         heard.is_some_and(|at| at.elapsed() < real(self.quorum_silence)) || self.state().leads_in_term.is_some()
     }
 
-    /// Why this controller does not vote although it should be a voter. `None` for an observer that has caught up.
+    /// Returns why this controller cannot vote yet. Returns `None` if it can vote, or if it is a caught-up observer
+    /// that is not meant to become a voter.
     pub fn why_not_voting(&self) -> Option<&'static str> {
         let stored = self.metrics().borrow().membership_config.clone();
         let is_listed = self.address_book.listed().contains_key(&self.node_id())
@@ -169,7 +171,8 @@ impl Quorum {
         nodes.into_iter().flat_map(of).collect()
     }
 
-    /// The configured controllers, the voters and this controller. Empty for a cluster of one.
+    /// Returns the addresses to query during verification: those of the configured controllers, the voters and this
+    /// controller. The set is empty in a single-controller cluster.
     fn addresses_to_verify(&self) -> BTreeSet<String> {
         let stored = self.metrics().borrow().membership_config.clone();
         let membership = stored.membership();
@@ -184,7 +187,8 @@ impl Quorum {
         addresses
     }
 
-    /// Asks the other controllers, and updates this one's participation. Returns their descriptions.
+    /// Compares logs with the other controllers, and updates whether this controller may take part in elections.
+    /// Returns the controllers' responses.
     pub(in crate::raft) async fn verify(&self) -> Vec<Description> {
         self.try_verify().await.unwrap_or_else(|error| {
             self.fail(format!("the metadata store cannot be read: {error}. {RESTART}"));
@@ -230,7 +234,7 @@ impl Quorum {
         }
         let could_campaign = self.may_campaign();
         self.set_participation(own.decide(&peers));
-        // A leader with this controller's id at another address is a copy that has taken its place.
+        // Compare addresses too: a leader with this controller's id at another address is a copy that has replaced it.
         let knows_leader = |peer: &&&Description| peer.leader.as_ref().is_some_and(|(_, leader)| leader != node);
         let informed = peers.iter().filter(knows_leader).max_by_key(|peer| peer.log.leads);
         self.verification.leader_known_to.send_replace(informed.filter(|_| !own.has_leader).map(|it| (*it).clone()));
@@ -244,8 +248,8 @@ impl Quorum {
         Ok(responses)
     }
 
-    /// Checks a leader's request, which contains these entries, before Raft gets it. Returns the vote
-    /// to reject the request with, if the leader has to win another election first.
+    /// Checks a leader's request before it is passed to Raft. `log_ids` identifies the entries in the request. Returns
+    /// `None` to pass the request on, or a higher vote to reject it with if the leader must win another election first.
     ///
     /// # Errors
     /// This controller stops, because the leader lacks its committed entries.
@@ -255,14 +259,14 @@ impl Quorum {
         log_ids: &[LogId],
         acknowledged: impl IntoIterator<Item = (RaftId, LogId)>,
     ) -> Result<Option<Vote>, String> {
-        // The sender lives as long as the quorum.
+        // The wait cannot fail, because `self` owns the channel's sender.
         let _ = self.verification.participation.subscribe().wait_for(Option::is_some).await;
         if let Some(failure) = self.watch_failure().borrow().clone() {
             return Err(failure);
         }
         let metrics = self.metrics().borrow().clone();
         if vote < metrics.vote {
-            // Raft rejects a deposed leader.
+            // The sender is a deposed leader. Pass the request on, because Raft itself rejects it.
             return Ok(None);
         }
         if metrics.last_applied.is_some_and(|committed| log_ids.iter().any(|id| contradict(*id, committed))) {
@@ -291,7 +295,7 @@ impl Quorum {
     /// Checks a candidate's request before Raft gets it.
     ///
     /// # Errors
-    /// Why this controller does not vote for the candidate.
+    /// Returns the reason why this controller does not vote for the candidate.
     pub(in crate::raft) async fn check_candidate(&self, request: &VoteRequest<RaftId>) -> Result<(), String> {
         if self.participation() != Participation::Full {
             self.verify().await;
@@ -304,7 +308,8 @@ impl Quorum {
         if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
             return Err("this controller abstains until it has caught up".to_owned());
         }
-        // In an ordinary failover, both logs end with entries of the same leader.
+        // Histories need comparing only if the candidate's last entry comes from a newer leader than this controller's
+        // last entry. In an ordinary failover, both entries come from the same leader.
         let leader_of = |log_id: Option<LogId>| log_id.map(|log_id| log_id.leader_id);
         if leader_of(request.last_log_id) <= leader_of(self.log_end()) {
             return Ok(());

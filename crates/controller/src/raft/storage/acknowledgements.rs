@@ -1,9 +1,8 @@
-//! How far each member's log is known to have reached. A log that ends before its acknowledgement
-//! has been rolled back, for example to a volume snapshot.
+//! Tracks the last log entry that each member has acknowledged. If a member's log ends before that entry, the log has
+//! been rolled back, for example to a volume snapshot.
 //!
-//! The leader notes the committed entries that members acknowledge, and sends the table to all of
-//! them. Committed entries are never truncated, so a member that has lost nothing is never behind
-//! its acknowledgement.
+//! The leader notes the committed entries that members acknowledge, and sends the table to all of them. Committed
+//! entries are never truncated, so a member that has lost nothing is never behind its acknowledgement.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,7 +27,7 @@ pub(crate) struct Acknowledgements {
 }
 
 impl Acknowledgements {
-    /// The table is empty in a store of release 0.2.0.
+    /// Loads the acknowledgements from the store. A store written by release 0.2.0 has none.
     pub(super) fn open(store: Arc<dyn MetaStore>, commit: Arc<GroupCommit>) -> io::Result<Acknowledgements> {
         let stored = get::<pb::LogReport>(&*store, KEY)?.unwrap_or_default();
         let by_member = Mutex::new(acknowledged_from_pb(&stored.acknowledged));

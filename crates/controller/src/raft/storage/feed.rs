@@ -10,8 +10,7 @@ use tokio::sync::watch;
 const MAX_TAIL_BYTES: usize = 2 << 20;
 const MAX_TAIL_BATCHES: usize = 4096;
 
-/// What the state machine has applied, for all parts outside of Raft: the image and the entries
-/// that led to it.
+/// Publishes the applied metadata to code outside of Raft: the current image and the most recent entries.
 #[derive(Debug)]
 pub(crate) struct MetadataFeed {
     state: Mutex<FeedState>,
@@ -65,7 +64,7 @@ impl MetadataFeed {
             state.log_bytes += bytes as u64;
             state.tail.push_back((batch, bytes));
         }
-        // The newest entry stays whatever its size, or it would cost every watcher a snapshot.
+        // Always keep the newest entry, however large. Otherwise every watcher would need a full snapshot.
         while state.tail.len() > 1 && (state.tail_bytes > MAX_TAIL_BYTES || state.tail.len() > MAX_TAIL_BATCHES) {
             let Some((_, bytes)) = state.tail.pop_front() else { break };
             state.tail_bytes -= bytes;
@@ -81,8 +80,7 @@ impl MetadataFeed {
         self.version.send_replace(version);
     }
 
-    /// Resets the size of the entries since the last snapshot if it has reached the limit, and
-    /// returns whether it has.
+    /// Returns whether the entries since the last snapshot have reached `limit_bytes`, and resets the count if so.
     pub fn take_log_bytes(&self, limit_bytes: u64) -> bool {
         let mut state = self.state.lock();
         let reached = state.log_bytes >= limit_bytes;
@@ -92,7 +90,7 @@ impl MetadataFeed {
         reached
     }
 
-    /// What a watcher with this version needs.
+    /// Returns the batches or the snapshot that a watcher at `version` needs next.
     pub fn read_from(&self, version: u64, max_batches: usize) -> FeedRead {
         let state = self.state.lock();
         let Some(behind) = state.image.version.checked_sub(version).filter(|behind| *behind > 0) else {

@@ -45,8 +45,8 @@ pub(crate) enum IdentityError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub cluster_id: Arc<str>,
-    /// The candidate that this controller has promised itself to. `None` once it has joined a
-    /// cluster that is formed.
+    /// The controller that is forming the cluster, and that this controller has promised to support. `None` once this
+    /// controller has joined a formed cluster.
     pub promised_to: Option<RaftId>,
 }
 
@@ -57,7 +57,7 @@ pub(crate) struct Identity {
     store: Arc<dyn MetaStore>,
     commit: Arc<GroupCommit>,
     binding: watch::Sender<Option<Binding>>,
-    // Held during a change of the binding and its flush, so that changes do not overlap.
+    // Held while the cluster binding is changed and written to the store, so that changes do not overlap.
     changing: Mutex<()>,
 }
 
@@ -147,7 +147,8 @@ impl Identity {
         self.reformed_at_ms.load(Ordering::Relaxed)
     }
 
-    /// Adopts the leader's value. The value is flushed together with the leader's first entry.
+    /// Stores the time at which the quorum was last re-formed, as reported by the leader, if it is later than the
+    /// stored time. The write is flushed together with the leader's first entry.
     ///
     /// # Errors
     /// The store cannot be written.
@@ -166,8 +167,7 @@ impl Identity {
         self.binding.subscribe()
     }
 
-    /// Changes the binding if `decide` returns a new one. Returns the binding as it is then on the
-    /// disk.
+    /// Changes the cluster binding if `decide` returns a new one. Returns the resulting binding once it is durable.
     ///
     /// # Errors
     /// The store cannot be written. The binding is unchanged.

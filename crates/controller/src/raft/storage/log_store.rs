@@ -31,8 +31,8 @@ const CHECKPOINT_ENTRIES: u64 = 4;
 pub(crate) struct LogStore {
     store: Arc<dyn MetaStore>,
     commit: Arc<GroupCommit>,
-    /// Purging waits until the entries are in a snapshot. `None` in openraft's own test suite,
-    /// which purges without snapshots.
+    /// Tracks how far the snapshot on disk reaches, so that purging can wait for it. `None` in openraft's own test
+    /// suite, which purges without snapshots.
     snapshots: Option<SnapshotProgress>,
 }
 
@@ -44,7 +44,7 @@ pub(in crate::raft) fn log_key(index: u64, chunk: u16) -> Vec<u8> {
     key
 }
 
-/// The exclusive end of the keys up to and including this index.
+/// Returns the exclusive upper bound of the key range that covers all entries up to and including `index`.
 fn log_key_after(index: u64) -> Vec<u8> {
     index.checked_add(1).map_or_else(|| vec![b'l' + 1], |next| log_key(next, 0))
 }
@@ -92,7 +92,7 @@ impl Partial {
     }
 }
 
-/// Reads the entries of `from..to`. Stops after the entry with which they reach `max_bytes`.
+/// Reads the entries in `from..to`, and stops as soon as their total size reaches `max_bytes`.
 pub(in crate::raft) fn read_entries(
     store: &dyn MetaStore,
     from: u64,
@@ -227,7 +227,8 @@ impl LogStore {
         Ok(self.state()?.last_log_id)
     }
 
-    /// The checkpoint of the entry at this index. `None` if the log does not hold that entry.
+    /// Returns the log id at `index` with a checksum of the last few entries up to it, for comparing two members' logs.
+    /// Returns `None` if the log does not hold that entry.
     pub fn checkpoint(&self, index: u64) -> io::Result<Option<pb::Checkpoint>> {
         let first = index.saturating_sub(CHECKPOINT_ENTRIES - 1);
         let entries = self.read(first, index.saturating_add(1), usize::MAX)?;
@@ -237,8 +238,8 @@ impl LogStore {
         Ok(Some(pb::Checkpoint { log_id: Some(log_id_to_pb(&last.log_id)), checksum }))
     }
 
-    /// Appends an entry as committed, together with the vote for its leader and `others`. After a
-    /// crash, either all of these changes are there or none.
+    /// Appends an entry as committed, together with the vote for its leader and the writes in `others`. After a crash,
+    /// either all of these changes are there or none.
     pub(super) async fn force_commit(&self, entry: Entry, others: Vec<Write>) -> io::Result<()> {
         let log_id = entry.log_id;
         let mut batch = put_entries([entry].into_iter())?;
@@ -327,7 +328,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(read().map_err(|e| StorageIOError::read_vote(&e))?)
     }
 
-    /// The commit index is not flushed. If a power failure leaves an older value, Raft learns the index again.
+    /// Stores the commit index without flushing it. If a power failure leaves an older value, Raft learns the index
+    /// again.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         let write = match &committed {
             Some(log_id) => Self::put(COMMITTED, &log_id_to_pb(log_id)),

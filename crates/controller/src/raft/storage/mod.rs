@@ -40,7 +40,7 @@ use snapshot_file::SnapshotDirectory;
 use state_machine::StateMachine;
 use store_upgrade::open_store;
 
-/// The subdirectories of the metadata directory. Without the first, the store, a controller has no metadata.
+/// The subdirectories of the metadata directory. A controller without the `store` subdirectory has no metadata.
 pub const METADATA_DIRECTORIES: [&str; 2] = [STORE, SNAPSHOTS];
 const STORE: &str = "store";
 const SNAPSHOTS: &str = "snapshots";
@@ -50,7 +50,8 @@ const SNAPSHOTS: &str = "snapshots";
 pub(crate) enum OpenError {
     #[error("{reason}\n{}", what_to_do(path))]
     Unusable { path: std::path::PathBuf, reason: io::Error },
-    /// The message has no remedy, because the remedy depends on whether there are other controllers.
+    /// The directory is corrupt. The message suggests no remedy, because the remedy depends on whether there are other
+    /// controllers.
     #[error("{}: {reason}", path.display())]
     Corrupt { path: std::path::PathBuf, reason: io::Error },
     /// The process lacks a resource or a permission. That does not mean that the directory is corrupt.
@@ -107,7 +108,7 @@ pub(crate) struct Storage {
     pub identity: Identity,
     pub log: LogStore,
     pub acknowledgements: Acknowledgements,
-    /// The image of the newest snapshot.
+    /// The state machine, initialized from the newest snapshot.
     pub state_machine: StateMachine,
     /// Passes applied entries to all parts outside of Raft.
     pub feed: Arc<MetadataFeed>,

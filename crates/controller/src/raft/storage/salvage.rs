@@ -1,4 +1,4 @@
-//! What a controller does with a corrupt metadata directory. Nothing is deleted.
+//! Recovers from a corrupt metadata directory. The corrupt files are moved aside, never deleted.
 
 use std::fs::{self, File};
 use std::io;

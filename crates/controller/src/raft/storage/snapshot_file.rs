@@ -34,7 +34,7 @@ fn corrupt(what: impl std::fmt::Display) -> io::Error {
     corruption("snapshot", what)
 }
 
-/// The parts of an image's snapshot. There is at least one, and the last one is marked.
+/// Splits an image into snapshot parts. There is always at least one part, and the final part is flagged as the last.
 pub(crate) fn parts(image: &MetadataImage) -> impl Iterator<Item = SnapshotPart> + '_ {
     let version = image.version;
     let mut records = image.to_records().peekable();
@@ -93,7 +93,7 @@ fn checked_body(bytes: &[u8]) -> io::Result<&[u8]> {
     Ok(body)
 }
 
-/// Returns the head and the parts.
+/// Verifies a snapshot's checksum, and returns its decoded header and the still encoded parts that follow.
 fn open(bytes: &[u8]) -> io::Result<(pb::SnapshotMeta, Bytes)> {
     let mut rest = Bytes::copy_from_slice(checked_body(bytes)?);
     let head = pull(&mut rest)?;
@@ -125,8 +125,8 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
 
 /// The last entry that is in a snapshot on the disk. Purging the log waits for it.
 ///
-/// openraft purges a follower's log as soon as it has received a snapshot, while that is still
-/// being installed. A node killed in between would have neither.
+/// openraft purges a follower's log as soon as it has received a snapshot, while that is still being installed. A node
+/// killed in between would have neither the log nor the snapshot.
 #[derive(Debug, Clone)]
 pub(super) struct SnapshotProgress(Arc<watch::Sender<Result<Option<u64>, String>>>);
 
@@ -191,7 +191,7 @@ impl SnapshotDirectory {
         self.progress.0.send_modify(|progress| *progress = Err(why));
     }
 
-    /// The newest snapshot. If it is missing or corrupt, its copy replaces it.
+    /// Reads the newest snapshot. If the file is missing or corrupt, it is restored from its backup copy.
     pub fn read_current(&self) -> io::Result<Option<Vec<u8>>> {
         let Some(newest) = self.files()?.pop() else { return Ok(None) };
         let (original, copy) = (newest.with_extension(SUFFIX), newest.with_extension(COPY_SUFFIX));
@@ -225,7 +225,7 @@ impl SnapshotDirectory {
         Ok(())
     }
 
-    /// The snapshots by index, the newest last. A copy follows its original.
+    /// Lists the snapshot files in ascending order of log index. Each backup copy comes after its original.
     fn files(&self) -> io::Result<Vec<PathBuf>> {
         let mut files = Vec::new();
         for entry in fs::read_dir(&self.path)? {

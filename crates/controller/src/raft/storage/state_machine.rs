@@ -33,11 +33,10 @@ struct AppliedState {
 }
 
 impl StateMachine {
-    /// Starts with the newest snapshot or an empty image.
+    /// Creates the state machine from the newest snapshot, or with an empty image if there is no snapshot.
     ///
     /// # Errors
-    /// The snapshot cannot be read. Its part of the log may be purged, so there is no older state
-    /// to return to.
+    /// The snapshot cannot be read. Its part of the log may be purged, so there is no older state to return to.
     pub(super) fn open(snapshots: SnapshotDirectory, feed: Arc<MetadataFeed>) -> io::Result<StateMachine> {
         let mut state = AppliedState::default();
         if let Some(bytes) = snapshots.read_current()? {

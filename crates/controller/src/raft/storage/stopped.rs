@@ -1,5 +1,5 @@
-//! A metadata directory without a running Raft, for a takeover from Kafka, for a rollback to Kafka,
-//! and for re-forming the quorum.
+//! Offline access to a metadata directory while Raft is not running. It is used for a takeover from Kafka, for a
+//! rollback to Kafka, and for re-forming the quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor};
@@ -104,7 +104,8 @@ impl StoppedController {
         let in_log = log.last_log_id()?;
         let last = in_log.max(in_snapshot).ok_or_else(|| io::Error::other("the metadata log is empty"))?;
         if in_log < in_snapshot {
-            // The controller stopped after it had installed a snapshot. The log must have no gap.
+            // The controller stopped after installing a snapshot, so its log ends before the snapshot does. Purge the
+            // log, so that the entry appended below leaves no gap.
             log.purge(last).await.map_err(io::Error::other)?;
         }
         let vote = log.read_vote().await.map_err(io::Error::other)?.unwrap_or_default();

@@ -1,6 +1,5 @@
-//! Opens stores of earlier releases. They contain values of up to 8 KiB, because of which sled
-//! moves tree pages to files that it never flushes. Such a store is copied to a new one beside it,
-//! which then takes its place.
+//! Upgrades stores written by earlier releases. Those stores contain values of up to 8 KiB, which cause sled to move
+//! tree pages to files that it never flushes. Such a store is copied to a new store, which then replaces it.
 
 use std::fs::{self, File};
 use std::io;
@@ -17,7 +16,7 @@ const COPIED_BYTES: usize = 256 << 10;
 /// Opens the store in a directory, or creates it.
 ///
 /// # Errors
-/// Errors of sled or the file system, or corruption found while copying.
+/// Fails on a sled error or an I/O error, or if corruption is found while an old store is copied.
 pub(super) fn open_store(path: &Path) -> io::Result<SledStore> {
     let (copy, original) = (path.with_extension("copy"), path.with_extension("original"));
     restore_interrupted(path, &copy, &original)?;

@@ -94,7 +94,7 @@ fn membership_from_pb(membership: &pb::Membership) -> Result<Membership, Convert
         .iter()
         .map(|voters| voters.raft_ids.iter().copied().collect())
         .collect::<Vec<std::collections::BTreeSet<_>>>();
-    // openraft would invent an address for a voter that has none, and could never reach it.
+    // Reject a voter without an address. openraft would give it a default address, and could never reach it.
     if configurations.iter().flatten().any(|voter| !nodes.contains_key(voter)) {
         return Err(ConvertError::Missing("membership.nodes of a voter"));
     }

@@ -49,7 +49,7 @@ pub(crate) enum Applied {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct QuorumNode {
     pub node_id: BrokerId,
-    /// The directory of the member's metadata log.
+    /// The id of the directory that holds the member's metadata log.
     pub directory_id: DirectoryId,
     pub host: String,
     pub port: u16,

@@ -1,10 +1,10 @@
 //! The clock that openraft uses.
 //!
-//! openraft's times are fixed when it starts, and its heartbeat interval is also the deadline of
-//! each append. So controllers that are further apart could never commit anything. To avoid that,
-//! openraft's clock is slowed down by a factor, the pace, that depends on the distance. At pace 3,
-//! openraft's 100 ms take 300 ms. Controllers that are close to each other have pace 1, which is
-//! real time. A slow disk that the majority depends on raises the pace, too.
+//! openraft's timeouts are fixed when it starts, and its heartbeat interval is also the deadline of each append. So
+//! controllers whose round trip exceeds that interval could never commit anything. To avoid that, openraft's clock is
+//! slowed down by a factor, the pace, that depends on the distance. At pace 3, openraft's 100 ms take 300 ms.
+//! Controllers that are close to each other have pace 1, which is real time. A slow disk that the majority depends on
+//! raises the pace, too.
 //!
 //! The pace applies to the current thread. Raft has its own thread.
 
@@ -25,8 +25,8 @@ thread_local! {
     static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false }) };
 }
 
-/// A clock that showed `paced` at the time `real`, both since the origin, and runs at `pace` from
-/// then on.
+/// A clock that can run slower than real time. It read `paced` at the real time `real`, both measured from `ORIGIN`.
+/// Since then it has been running slower than real time by the factor `pace`.
 #[derive(Debug, Clone, Copy)]
 struct Clock {
     pace: f64,
@@ -43,7 +43,7 @@ impl Clock {
         self.paced + real.saturating_sub(self.real).div_f64(self.pace)
     }
 
-    /// This thread's clock, with the present as its reference point.
+    /// Returns this thread's clock, with `real` and `paced` advanced to now.
     fn current() -> Clock {
         let real = ORIGIN.elapsed();
         Clock { paced: CLOCK.get().at(real), real, ..CLOCK.get() }

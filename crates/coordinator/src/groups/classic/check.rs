@@ -55,8 +55,8 @@ impl Group {
         self.check_generation(generation_id)
     }
 
-    /// Checks that single offsets may be deleted. A group with members must consist of consumers,
-    /// because only their subscriptions show which topics are needed.
+    /// Checks that OffsetDelete is allowed for this group. If the group has members, they must be consumers, because
+    /// only consumer subscriptions show which topics are still in use.
     pub(crate) fn check_delete_offsets(&self) -> Result<(), ErrorCode> {
         if self.is_in_use() && !self.has_consumers() { Err(ErrorCode::NonEmptyGroup) } else { Ok(()) }
     }

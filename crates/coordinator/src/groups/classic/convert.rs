@@ -38,7 +38,7 @@ impl Group {
         const MALFORMED: &str = "the embedded consumer protocol is malformed";
         const CUSTOM_ASSIGNOR: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch to a \
                                        default assignor before re-attempting the upgrade";
-        // Before the first generation, no protocol is chosen.
+        // Fall back to the member's first protocol, because the group has none before its first generation.
         let protocol = self.protocol.as_ref().or_else(|| member.protocols.first().map(|(name, _)| name));
         let subscription = consumer_protocol::subscription(member.subscription(protocol)).ok_or(MALFORMED)?;
         let assignment = consumer_protocol::assignment(member.assignment.clone()).ok_or(MALFORMED)?;

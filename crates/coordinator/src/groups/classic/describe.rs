@@ -12,8 +12,8 @@ const NOT_FOUND_FROM: i16 = 6;
 const GROUP_TYPE: &str = "classic";
 
 impl Group {
-    /// The group with its members. Protocol and subscriptions are empty unless the group is stable; assignments are
-    /// shown.
+    /// Describes the group and its members. The protocol and the subscriptions are included only if the group is
+    /// stable. Assignments are always included.
     pub(crate) fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == GroupState::Stable;
         DescribedGroup {

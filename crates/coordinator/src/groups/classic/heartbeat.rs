@@ -8,8 +8,8 @@ use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
-/// How long a new member may wait for its first join to complete. The member cannot send heartbeats yet. A client that
-/// gives up and joins again leaves such members behind.
+/// How long a new member may wait for its first join to complete, during which it cannot send heartbeats. The timeout
+/// removes the members that are left behind when a client gives up and joins again.
 const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Group {

@@ -80,7 +80,7 @@ impl Group {
         }
     }
 
-    /// Whether the group has the member's protocol type, and all members share one of its protocols.
+    /// Whether the joining member has the group's protocol type and offers a protocol that all current members support.
     fn supports(&self, request: &JoinGroupRequest) -> bool {
         if self.members.is_empty() {
             return !request.protocol_type.is_empty() && !request.protocols.is_empty();
@@ -167,7 +167,8 @@ impl Group {
         self.members.insert(member.id.clone(), member);
     }
 
-    /// Adds a member to the supporters of each of its protocols, or removes it. A protocol listed twice counts once.
+    /// Increments the number of members that support each of `protocols`, or decrements it if `supports` is false. A
+    /// protocol that is listed twice is counted once.
     pub(super) fn count_protocols(&mut self, protocols: &[(Str, bytes::Bytes)], supports: bool) {
         for name in protocols.iter().map(|(name, _)| name).collect::<BTreeSet<&Str>>() {
             let count = self.supporters.entry(name.clone()).or_default();
@@ -195,7 +196,7 @@ impl Group {
         self.touch(ctx, &request.member_id);
     }
 
-    /// Withdraws a member id that was handed out. False if there was none.
+    /// Removes a pending member id, which was issued with MEMBER_ID_REQUIRED. Returns whether the id was pending.
     pub(super) fn forget_pending(&mut self, ctx: &mut EventContext<'_>, member_id: &str) -> bool {
         let Some((member_id, until)) = self.pending.remove_entry(member_id) else { return false };
         ctx.deadlines.cancel(until, &self.id, Timer::Pending(member_id));
@@ -235,7 +236,7 @@ pub(crate) fn rejected_join(version: i16, error: ErrorCode, member_id: Str) -> J
     }
 }
 
-/// The value for "no protocol": null since version 7, empty before.
+/// Returns the protocol name for a JoinGroup response without a protocol: null from version 7, and empty before.
 fn absent_name(version: i16) -> Option<Str> {
     if version >= 7 { None } else { Some(Str::default()) }
 }

@@ -74,7 +74,7 @@ impl Group {
         }
     }
 
-    /// Rebalances after members were removed. A join phase that waited only for them ends.
+    /// Starts a rebalance after members were removed, or completes the join phase if it was waiting only for them.
     pub(super) fn rebalance_without_member(&mut self, ctx: &mut EventContext<'_>) {
         match self.state {
             GroupState::Empty => {}

@@ -71,7 +71,7 @@ impl Member {
             && self.protocols.iter().zip(protocols).all(|(own, asked)| own.0 == asked.name && own.1 == asked.metadata)
     }
 
-    /// The subscription under one protocol; empty if the member does not support it.
+    /// Returns the member's subscription for `protocol`, or empty bytes if the member does not support that protocol.
     pub fn subscription(&self, protocol: Option<&Str>) -> Bytes {
         let found = protocol.and_then(|name| self.protocols.iter().find(|(own, _)| own == name));
         found.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
@@ -95,7 +95,7 @@ pub(crate) fn rebalance_timeout(request: &JoinGroupRequest) -> Duration {
     millis(if request.rebalance_timeout_ms > 0 { request.rebalance_timeout_ms } else { request.session_timeout_ms })
 }
 
-/// Milliseconds from a request; negative ones count as zero.
+/// Converts a request's milliseconds to a duration, treating negative values as zero.
 pub(crate) fn millis(ms: i32) -> Duration {
     Duration::from_millis(u64::try_from(ms).unwrap_or(0))
 }

@@ -1,6 +1,6 @@
 //! One classic group: its members and the current rebalance. All of it is only in memory, except for the record that
-//! `store` writes with each generation. There is a file per request, and `rebalance` leads from joining to a
-//! generation.
+//! `store` writes with each generation. Each request type has its own file, and `rebalance` runs the join phase that
+//! starts a new generation.
 
 mod check;
 mod convert;
@@ -36,7 +36,7 @@ use crate::runtime::RequestId;
 /// The shortest time a renewed timer waits, so that a client's timeout of zero does not make a busy loop.
 const MIN_WAIT: Duration = Duration::from_millis(1);
 
-/// Kafka's states of a classic group. `Dead` is a group that does not exist.
+/// Kafka's states of a classic group. There is no `Dead` variant, because a dead group is simply removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum GroupState {
     Empty,
@@ -75,7 +75,7 @@ pub(crate) struct Group {
     pending: BTreeMap<Str, MonotonicTime>,
     /// How many members support each protocol.
     supporters: HashMap<Str, usize>,
-    /// How many members have a join waiting.
+    /// The number of members that are waiting for a JoinGroup response.
     joined: usize,
     join_phase: Option<JoinPhase>,
     sync_deadline: Option<MonotonicTime>,
@@ -133,7 +133,8 @@ impl Group {
         self.state == GroupState::Empty && self.members.is_empty() && self.pending.is_empty()
     }
 
-    /// Whether the group is vacant and never had a generation, so that no record for it can be in flight.
+    /// Whether the group has no members or pending member ids and never had a generation, so that no record for it can
+    /// be in flight.
     pub(crate) fn is_untouched(&self) -> bool {
         self.is_vacant() && self.generation == 0
     }

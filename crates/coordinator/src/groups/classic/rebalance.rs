@@ -18,8 +18,8 @@ pub(super) struct JoinPhase {
     initial: Option<InitialDelay>,
 }
 
-/// `group.initial.rebalance.delay.ms` (KIP-134). The delay starts again with each member that joins, up to the
-/// rebalance timeout.
+/// The state of the initial rebalance delay (`group.initial.rebalance.delay.ms`, KIP-134). The delay restarts whenever
+/// a member joins, but lasts no longer than the rebalance timeout in total.
 #[derive(Debug)]
 struct InitialDelay {
     at_most_until: MonotonicTime,
@@ -115,7 +115,7 @@ impl Group {
             self.expel(ctx, &member_id, Missed::Join);
         }
         if !self.members.is_empty() && !self.elect_leader() {
-            // Only static members are left and none has joined. They keep their place while their sessions last.
+            // Only static members are left, and none has rejoined. Keep waiting until they do or their sessions expire.
             let timeout = self.rebalance_timeout().max(MIN_WAIT);
             self.set_join_timer(ctx, timeout, None);
             return;
@@ -128,7 +128,7 @@ impl Group {
         }
     }
 
-    /// Keeps the leader if it joined, otherwise elects a member that did. False if nobody joined.
+    /// Keeps the leader if it has rejoined, or else elects a member that has. Returns false if no member has joined.
     fn elect_leader(&mut self) -> bool {
         let joined = |id: &Str| self.members.get(id).is_some_and(|member| member.awaiting_join.is_some());
         if self.leader.as_ref().is_some_and(joined) {
@@ -171,7 +171,8 @@ impl Group {
         }
     }
 
-    /// The protocol that all members support and most prefer. The leader's preference decides a tie.
+    /// Selects, among the protocols that all members support, the one that most members prefer. The leader's preference
+    /// breaks a tie.
     pub(super) fn select_protocol(&self) -> Option<Str> {
         let is_candidate = |name: &Str| self.supporters.get(name) == Some(&self.members.len());
         let mut votes: BTreeMap<&Str, usize> = BTreeMap::new();

@@ -63,7 +63,7 @@ impl Group {
     /// Stores the group with the new member id, and responds with the current generation.
     fn hand_over(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
         if self.store_members(ctx).is_err() {
-            // The record has become too large. A new assignment may be smaller.
+            // The group's record is too large with the new member id. Rebalance, since a new assignment may be smaller.
             self.await_handed_over(origin, member_id);
             self.rebalance(ctx);
             return;

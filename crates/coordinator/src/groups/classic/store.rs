@@ -16,7 +16,7 @@ pub(crate) struct RecordTooLarge;
 
 /// Bytes of a member's record besides its strings and byte arrays, rounded up.
 const MEMBER_OVERHEAD: usize = 64;
-/// Bytes of the group's own part of the record, with the usual names of its protocol and leader.
+/// The estimated size of a group's record without its members and group id, assuming typical protocol and leader names.
 const GROUP_OVERHEAD: usize = 160;
 
 impl Group {
@@ -86,7 +86,7 @@ impl Group {
         }
         group.subscribed_topics = group.read_subscriptions();
         if group.members.len() > ctx.config.max_size {
-            // `group.max.size` was lowered: the members that join first stay.
+            // The group exceeds a lowered `group.max.size`. Rebalance, so that only the first members to rejoin stay.
             group.rebalance(ctx);
         }
         group
@@ -100,7 +100,7 @@ fn restore_member(stored: &MemberMetadata, protocol: Option<&Str>, ctx: &EventCo
         instance_id: stored.group_instance_id.clone(),
         client_id: stored.client_id.clone(),
         client_host: stored.client_host.clone(),
-        // The oldest records have no rebalance timeout.
+        // The oldest record version has no rebalance timeout, so the session timeout is used instead.
         rebalance_timeout: if stored.rebalance_timeout < 0 {
             session_timeout
         } else {
@@ -125,7 +125,7 @@ fn member_size(member: &MemberMetadata) -> usize {
     texts + instance + member.subscription.len() + member.assignment.len() + MEMBER_OVERHEAD
 }
 
-/// Milliseconds for a record.
+/// Converts a duration to milliseconds for a record field, saturating at `i32::MAX`.
 pub(crate) fn as_millis(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }

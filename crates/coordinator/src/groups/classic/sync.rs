@@ -25,7 +25,7 @@ impl Group {
         }
         self.check_member(&request.member_id, request.group_instance_id.as_ref())?;
         self.check_generation(request.generation_id)?;
-        // KIP-559: a member that names type and protocol must name the group's.
+        // If the request has a protocol type or a protocol name, it must match the group's (KIP-559).
         let differs = |own: &Option<Str>, named: &Option<Str>| named.is_some() && own.is_some() && own != named;
         if differs(&self.protocol_type, &request.protocol_type) || differs(&self.protocol, &request.protocol_name) {
             return Err(ErrorCode::InconsistentGroupProtocol);

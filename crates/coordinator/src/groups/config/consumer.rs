@@ -9,15 +9,15 @@ use super::Bounded;
 /// Settings of consumer groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ConsumerGroupConfig {
-    /// This broker, whose dynamic settings override the defaults.
+    /// This broker's id, used to look up the dynamic broker settings that override these defaults.
     pub broker: BrokerId,
-    /// `group.consumer.session.timeout.ms`, with the bounds for a group's own value.
+    /// `group.consumer.session.timeout.ms`, with the bounds for per-group overrides.
     pub session_timeout: Bounded,
-    /// `group.consumer.heartbeat.interval.ms`, with the bounds for a group's own value.
+    /// `group.consumer.heartbeat.interval.ms`, with the bounds for per-group overrides.
     pub heartbeat_interval: Bounded,
-    /// `group.consumer.assignment.interval.ms`, with the bounds for a group's own value.
+    /// `group.consumer.assignment.interval.ms`, with the bounds for per-group overrides.
     pub assignment_interval: Bounded,
-    /// `group.consumer.max.size`: members in one group.
+    /// `group.consumer.max.size`: the maximum number of members in one group.
     pub max_size: usize,
     /// `group.consumer.assignors`. The first is used if no member asks for one.
     pub assignors: Vec<Assignor>,

@@ -22,11 +22,11 @@ pub struct CoordinatorConfig {
     pub min_session_timeout_ms: i32,
     /// `group.max.session.timeout.ms`, in milliseconds.
     pub max_session_timeout_ms: i32,
-    /// `group.max.size`: members in one group (KIP-389).
+    /// `group.max.size`: the maximum number of members in one group (KIP-389).
     pub max_size: usize,
     /// `offset.metadata.max.bytes`: the longest text stored with an offset. Like Kafka, it counts UTF-16 code units.
     pub offset_metadata_max_bytes: usize,
-    /// `offsets.retention.minutes`, in milliseconds: how long offsets are kept that are no longer needed (KIP-211).
+    /// `offsets.retention.minutes`, in milliseconds: how long unused offsets are kept (KIP-211).
     pub offsets_retention_ms: i64,
     /// `offsets.retention.check.interval.ms`: how often expired offsets are deleted.
     pub offsets_retention_check_interval: Duration,
@@ -67,8 +67,8 @@ impl Bounded {
         Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
     }
 
-    /// The group's own value or the default. The group's value is clamped, because the bounds may have changed since it
-    /// was set.
+    /// Returns the group's override of the setting, or else the default. The override is clamped, because the bounds
+    /// may have changed since it was set.
     pub fn of_group(self, image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Duration {
         Duration::from_millis(self.within(image.group_setting(group_id, setting)))
     }

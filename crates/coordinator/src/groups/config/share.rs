@@ -9,15 +9,15 @@ use super::Bounded;
 /// Settings of share groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShareGroupConfig {
-    /// This broker, whose dynamic settings override the defaults.
+    /// This broker's id, used to look up the dynamic broker settings that override these defaults.
     pub broker: BrokerId,
-    /// `group.share.session.timeout.ms`, with the bounds for a group's own value.
+    /// `group.share.session.timeout.ms`, with the bounds for per-group overrides.
     pub session_timeout: Bounded,
-    /// `group.share.heartbeat.interval.ms`, with the bounds for a group's own value.
+    /// `group.share.heartbeat.interval.ms`, with the bounds for per-group overrides.
     pub heartbeat_interval: Bounded,
-    /// `group.share.assignment.interval.ms`, with the bounds for a group's own value.
+    /// `group.share.assignment.interval.ms`, with the bounds for per-group overrides.
     pub assignment_interval: Bounded,
-    /// `group.share.max.size`: members in one group.
+    /// `group.share.max.size`: the maximum number of members in one group.
     pub max_size: usize,
 }
 

@@ -9,13 +9,13 @@ use super::Bounded;
 /// Settings of streams groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StreamsGroupConfig {
-    /// This broker, whose dynamic settings override the defaults.
+    /// This broker's id, used to look up the dynamic broker settings that override these defaults.
     pub broker: BrokerId,
-    /// `group.streams.session.timeout.ms`, with the bounds for a group's own value.
+    /// `group.streams.session.timeout.ms`, with the bounds for per-group overrides.
     pub session_timeout: Bounded,
-    /// `group.streams.heartbeat.interval.ms`, with the bounds for a group's own value.
+    /// `group.streams.heartbeat.interval.ms`, with the bounds for per-group overrides.
     pub heartbeat_interval: Bounded,
-    /// `group.streams.assignment.interval.ms`, with the bounds for a group's own value.
+    /// `group.streams.assignment.interval.ms`, with the bounds for per-group overrides.
     pub assignment_interval: Bounded,
     /// `group.streams.initial.rebalance.delay.ms`.
     pub initial_rebalance_delay: Bounded,
@@ -23,17 +23,17 @@ pub struct StreamsGroupConfig {
     pub standby_replicas: usize,
     /// `group.streams.rack.aware.assignment.tags`: the client tags across which a task's replicas are spread.
     pub rack_aware_tags: Vec<String>,
-    /// `group.streams.max.standby.replicas`: the upper bound for a group's own value.
+    /// `group.streams.max.standby.replicas`: the upper bound for per-group overrides.
     pub max_standby_replicas: usize,
     /// `group.streams.num.warmup.replicas`.
     pub warmup_replicas: usize,
-    /// `group.streams.max.warmup.replicas`: the upper bound for a group's own value.
+    /// `group.streams.max.warmup.replicas`: the upper bound for per-group overrides.
     pub max_warmup_replicas: usize,
     /// `group.streams.acceptable.recovery.lag`.
     pub acceptable_recovery_lag: i64,
-    /// `group.streams.task.offset.interval.ms`, with the bound for a group's own value.
+    /// `group.streams.task.offset.interval.ms`, with the bound for per-group overrides.
     pub task_offset_interval: Bounded,
-    /// `group.streams.max.size`: members in one group.
+    /// `group.streams.max.size`: the maximum number of members in one group.
     pub max_size: usize,
 }
 
@@ -82,7 +82,7 @@ impl StreamsGroupConfig {
         of_broker.of_group(image, group_id, group::STREAMS_ASSIGNMENT_INTERVAL_MS)
     }
 
-    /// How long the first members of this group wait for more.
+    /// How long this group waits for more members before its first assignment.
     pub(crate) fn initial_rebalance_delay(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.initial_rebalance_delay.of_group(image, group_id, group::STREAMS_INITIAL_REBALANCE_DELAY_MS)
     }

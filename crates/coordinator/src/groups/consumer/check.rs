@@ -94,7 +94,7 @@ impl Member {
         check_known_epoch("consumer", epoch, known, lost_response)
     }
 
-    /// The error for an epoch that is not the member's. Members of the classic protocol know it as a generation.
+    /// Returns the error for a request with the wrong member epoch. Classic members see the epoch as their generation.
     pub(in crate::groups) fn wrong_epoch(&self) -> ErrorCode {
         if self.is_classic() { ErrorCode::IllegalGeneration } else { ErrorCode::StaleMemberEpoch }
     }
@@ -112,8 +112,8 @@ pub(in crate::groups) struct Committer<'a> {
 }
 
 impl ConsumerGroup {
-    /// Checks that the sender may commit offsets. Returns the member whose partitions have to be checked one by one,
-    /// because the commit is from an earlier epoch.
+    /// Checks that the sender may commit offsets. If the commit is from an earlier epoch, returns the member, and the
+    /// caller must check each partition with `check_commit_of`. Otherwise returns `None`.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();

@@ -1,6 +1,5 @@
-//! Members of the classic protocol in a consumer group, which has them while its clients migrate.
-//! They join, learn of rebalances from heartbeats, and fetch their partitions with SyncGroup, but
-//! none of them is a leader.
+//! Serves the classic protocol members that a consumer group has while its clients migrate. These members join, learn
+//! of rebalances from heartbeats, and fetch their partitions with SyncGroup, but none of them is a leader.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -57,7 +56,7 @@ impl Groups {
         group: &ConsumerGroup,
         random: u128,
     ) -> Result<JoinGroupResponse, (ErrorCode, Str)> {
-        // As in Kafka, only a new id is returned with an error.
+        // As in Kafka, an error response has an empty member id, except for MEMBER_ID_REQUIRED.
         let reject = |error| (error, Str::default());
         let may_mix = ctx.config.consumer.allows_upgrade || ctx.config.consumer.allows_downgrade;
         let Some(first) = request.protocols.first().filter(|_| may_mix && supports(group, request)) else {
@@ -170,8 +169,8 @@ impl Groups {
         })
     }
 
-    /// Renews a member's session. The member is told to join again if there is a new assignment, if
-    /// its join would cause one, or if it can advance towards its target.
+    /// Renews a classic member's session. The member is told to rejoin if there is a new target assignment, if
+    /// rejoining would trigger one, or if the member can advance towards its current target assignment.
     pub(in crate::groups) fn heartbeat_in_consumer_group(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -281,8 +280,8 @@ fn check_member<'a>(
     if member.epoch() == generation_id { Ok(member) } else { Err(ErrorCode::IllegalGeneration) }
 }
 
-/// Whether a new join would advance the member: it has to report what it has revoked, or the
-/// partitions it waits for are free.
+/// Whether rejoining would move the member towards its target assignment. That is the case if the member has to report
+/// revoked partitions, or if the partitions that it waits for have been released.
 fn can_reconcile(group: &ConsumerGroup, member: &Member) -> bool {
     let Some(current) = &member.current else { return true };
     if current.state != MemberState::Unreleased {

@@ -14,7 +14,7 @@ use crate::groups::state::consumer::{ConsumerGroup, Member};
 /// Kafka's numbers for the protocol that a member speaks (KIP-1099).
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
-/// The group type that ListGroups shows, and the protocol type.
+/// The name that is reported as both the group type and the protocol type.
 const CONSUMER: &str = "consumer";
 
 impl ConsumerGroup {
@@ -64,7 +64,7 @@ fn describe_member(id: &Str, member: &Member, image: &MetadataImage) -> Describe
     }
 }
 
-/// Topics that were deleted are left out.
+/// Converts partitions to the response's format, omitting deleted topics.
 fn assignment(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     let existing = partitions.iter().filter_map(|(id, indexes)| Some((id, image.topic(TopicId(*id))?, indexes)));
     let topics = existing.map(|(topic_id, topic, indexes)| TopicPartitions {

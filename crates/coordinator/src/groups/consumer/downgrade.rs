@@ -28,8 +28,8 @@ impl Draft<'_> {
         self.write(Change::Epoch(None));
     }
 
-    /// The record of a classic group with the same members and partitions. `None` if they share no
-    /// protocol. Without any classic member, the protocol is that of the `joining` one.
+    /// Builds the record of a classic group with the same members and partitions. Uses a protocol that all classic
+    /// members support, or else the first protocol of `joining`. Returns `None` if there is neither.
     pub fn to_classic_group(
         &self,
         view: DecisionInputs<'_>,
@@ -113,7 +113,7 @@ impl Member {
         Some(&self.subscription.as_ref()?.classic_member_metadata.as_ref()?.supported_protocols)
     }
 
-    /// The subscription under the protocol that the member was told to use: its first.
+    /// Returns a classic member's subscription for its first protocol, which is the protocol it was told to use.
     pub(super) fn classic_subscription(&self) -> Option<Bytes> {
         self.classic_protocols()?.first().map(|protocol| protocol.metadata.clone())
     }

@@ -43,7 +43,7 @@ impl Rejection {
     }
 }
 
-/// A consumer group as it will be once the records decided so far are in the log.
+/// A working copy of a consumer group, together with the records that have been applied to it but not yet written.
 #[derive(Debug)]
 pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
@@ -67,7 +67,7 @@ impl<'a> Draft<'a> {
         self.records.push(Record::Consumer { group: self.id.clone(), change });
     }
 
-    /// Removes members. The others get their partitions with the next assignment.
+    /// Removes members. Their partitions go to the remaining members with the next target assignment.
     pub fn remove(&mut self, members: &[Str]) {
         let mut leaving = members.iter().filter_map(|id| self.group.member(id));
         self.has_orphans = leaving.any(|member| member.held().next().is_some());
@@ -116,7 +116,7 @@ impl<'a> Draft<'a> {
 
     /// Resolves a regular expression to the matching topics that the caller is authorized to describe.
     pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Subscriber, pattern: Str) {
-        // Every pattern that this or an earlier version has accepted compiles.
+        // Compiling should not fail, because every pattern that this or an earlier release has accepted is valid.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
         let topics = topics::matching(view.image, caller, &compiled);
         if self.group.patterns.get(&pattern).is_none_or(|known| known.topics != topics) {
@@ -157,7 +157,7 @@ impl<'a> Draft<'a> {
         existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
     }
 
-    /// Takes a member one step towards its target.
+    /// Moves a member's current assignment one step towards its target assignment.
     pub fn reconcile(&mut self, member_id: &Str, owned: Option<&[TopicPartitions]>) {
         let epoch = self.group.assignment_epoch();
         let Some(member) = self.group.member(member_id).filter(|member| !member.is_reconciled_to(epoch)) else {
@@ -191,7 +191,7 @@ pub(super) fn preferred_assignor(group: &ConsumerGroup, config: &CoordinatorConf
 
 type Topics = Rc<BTreeSet<Uuid>>;
 
-/// The members with the topics that they subscribe to. Members with the same subscription share a set.
+/// Builds the assignor's view of each member. Members with the same subscription share one topic set.
 fn candidates<'a>(
     group: &'a ConsumerGroup,
     image: &MetadataImage,

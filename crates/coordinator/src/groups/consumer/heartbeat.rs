@@ -23,7 +23,7 @@ use crate::groups::state::consumer::{
 /// An assignment is sent again if the member has not reported it as owned within this time.
 const ASSIGNMENT_ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The heartbeat of a member that joins or stays.
+/// The heartbeat of a joining or existing member.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct MemberHeartbeat<'a> {
     pub request: &'a ConsumerGroupHeartbeatRequest,
@@ -130,7 +130,7 @@ pub(super) fn follow(
     }
 }
 
-/// Whether the newest epoch has no assignment, and has waited long enough for it.
+/// Whether the group epoch has no target assignment yet, and the minimum time between assignments has passed.
 pub(super) fn is_assignment_due(
     group: &ConsumerGroup,
     group_id: &str,
@@ -158,16 +158,16 @@ fn since_assignment(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// The heartbeat interval that a group wants: short during a rebalance, and growing afterwards. A group without
-/// partitions gains nothing from a short interval.
+/// Returns the group's preferred heartbeat interval, which is short during a rebalance and grows afterwards. Returns
+/// `Duration::MAX` if a short interval would not help, as in a group without partitions.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     let members = group.size();
     let oldest_classic = group.totals().classic_epochs.keys().next();
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
         true => Duration::MAX,
-        // Classic members hear of a new assignment at their own next heartbeat. Their partitions
-        // cannot move before that.
+        // A short interval would not help: classic members learn of the new assignment at their own heartbeat interval,
+        // and their partitions cannot move before then.
         false if oldest_classic.is_some_and(|epoch| *epoch < group.assignment_epoch()) => Duration::MAX,
         false => settling_interval(members),
     }
@@ -298,8 +298,8 @@ pub(super) fn empty_member_metadata() -> ConsumerGroupMemberMetadataValue {
     }
 }
 
-/// Whether the heartbeat changes nothing about the member. That is the common case, and saves
-/// copying long subscriptions.
+/// Whether the heartbeat leaves the member's metadata unchanged. Detecting this common case avoids copying large
+/// subscriptions.
 fn is_member_unchanged(before: &ConsumerGroupMemberMetadataValue, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let texts = [&request.instance_id, &request.rack_id, &request.server_assignor, &request.subscribed_topic_regex];
@@ -310,7 +310,7 @@ fn is_member_unchanged(before: &ConsumerGroupMemberMetadataValue, beat: MemberHe
         && (&before.client_id, &before.client_host) == (beat.client_id, beat.client_host)
 }
 
-/// Writes a member's subscription if it has changed. Returns whether its topics or its rack have.
+/// Writes a member's subscription if it has changed. Returns whether the member's topics or rack have changed.
 pub(super) fn note(
     draft: &mut Draft<'_>,
     id: &Str,

@@ -6,7 +6,7 @@ use raftsman_types::Uuid;
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::state::consumer::{Current, Held, MemberState};
 
-/// A member's target, and what limits its next step.
+/// The inputs for reconciling a member: its target assignment, and the ownership that constrains its next step.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Goal<'a> {
     /// The member's part of the target assignment.
@@ -25,7 +25,7 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
-        // The member advances by one epoch, even if it has to revoke more next.
+        // The revocation is complete, so the member's epoch advances, even if the member has more to revoke.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),
         MemberState::Stable | MemberState::Unreleased | MemberState::Unknown => advance(member, member.epoch, goal),
     }

@@ -112,7 +112,8 @@ impl Groups {
         Ok(reply)
     }
 
-    /// Since when a member has been assigned partitions that its heartbeats do not list.
+    /// Returns when the member was sent an assignment that it has not yet reported as owned, or `None` if there is no
+    /// such assignment. `named` holds the partitions that the heartbeat reports as owned.
     fn unacknowledged_since(
         &self,
         draft: &Draft<'_>,
@@ -308,7 +309,8 @@ impl Groups {
             classic.cancel_timers(ctx.deadlines);
             return ctx.write(draft.records);
         };
-        // Kafka fails to load a log in which records of a consumer group follow the classic group's.
+        // Write the consumer group's tombstones first. Kafka fails to load a log in which a consumer group's records
+        // follow the classic group's record.
         draft.dissolve();
         draft.records.into_iter().chain([record]).for_each(|record| ctx.write_remembered(record));
         ctx.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: true });
@@ -323,7 +325,7 @@ fn not_found(group_id: &str) -> Rejection {
     Rejection::new(ErrorCode::GroupIdNotFound, format!("Consumer group {group_id} not found."))
 }
 
-/// The id of a member whose client does not make one itself.
+/// Generates a member id for a client that does not generate its own.
 fn new_id(rng: &mut dyn Rng) -> Str {
     let mut random = [0; 16];
     rng.fill_bytes(&mut random);

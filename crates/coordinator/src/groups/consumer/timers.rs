@@ -12,13 +12,13 @@ use crate::runtime::Deadlines;
 /// What a member must do in time to stay in its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wait {
-    /// Send a heartbeat.
+    /// The member must send a heartbeat.
     Session,
-    /// Revoke partitions.
+    /// The member must complete its revocation.
     Revocation,
-    /// Join again when told to. Only for members of the classic protocol.
+    /// A classic member must rejoin after it was told to.
     Join,
-    /// Fetch its assignment after joining. Only for members of the classic protocol.
+    /// A classic member must fetch its assignment with SyncGroup after joining.
     Sync,
 }
 
@@ -33,8 +33,8 @@ impl From<Wait> for Missed {
     }
 }
 
-/// The deadlines of members of groups with epochs. They are only in memory: the next coordinator
-/// starts them again.
+/// The deadlines of the members of consumer, share and streams groups. The deadlines are not stored, so a new
+/// coordinator restarts them.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct MemberTimers {
     groups: HashMap<Str, BTreeMap<(Str, Wait), MonotonicTime>>,

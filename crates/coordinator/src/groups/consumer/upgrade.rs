@@ -8,8 +8,8 @@ use raftsman_protocol::messages::consumer_group_records::ConsumerGroupTargetAssi
 use crate::groups::classic::Group;
 use crate::groups::state::consumer::{Change, Current, Held, MemberState};
 
-/// The changes that make a consumer group with the classic group's members and partitions, and with
-/// its generation as the epoch. The error says why that is not possible.
+/// Returns the records that create a consumer group with the classic group's members and partitions. The generation
+/// becomes the group epoch. The error says why the group cannot be converted.
 pub(super) fn changes_from(classic: &Group, image: &MetadataImage) -> Result<Vec<Change>, &'static str> {
     let epoch = classic.generation();
     let mut changes = vec![Change::AssignmentEpoch(Some(ConsumerGroupTargetAssignmentMetadataValue {

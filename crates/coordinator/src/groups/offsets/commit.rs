@@ -21,8 +21,9 @@ pub(crate) enum Keep {
     Nothing,
 }
 
-/// Decides an offset commit whose sender is already validated. Each offset gets a record, or an error if its metadata
-/// is too large or `check` rejects the partition. `check` also selects what is stored.
+/// Returns the records and the response for an offset commit whose sender is already validated. Each offset gets a
+/// record, or an error if its metadata is too large or `check` rejects the partition. `check` also selects what is
+/// stored.
 pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
@@ -67,7 +68,7 @@ fn committed(
         offset: partition.committed_offset,
         leader_epoch: partition.committed_leader_epoch,
         metadata: partition.committed_metadata.as_ref().map(Str::detached).unwrap_or_default(),
-        // Only version 1 has the commit's time.
+        // Only OffsetCommit version 1 carries a commit timestamp. Otherwise the current time is used.
         commit_timestamp: if partition.commit_timestamp == UNSET { now.0 } else { partition.commit_timestamp },
         expire_timestamp: UNSET,
         topic_id,

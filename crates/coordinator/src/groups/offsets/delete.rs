@@ -12,8 +12,9 @@ use crate::groups::consumer::Draft;
 use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
 use crate::runtime::DeletedTopic;
 
-/// Tombstones for single offsets, except of topics that the group is subscribed to (KIP-496). An offset that does not
-/// exist is not an error. A pending offset of an open transaction is discarded when the transaction ends.
+/// Handles OffsetDelete. Returns tombstones for the requested offsets, except for topics that the group is subscribed
+/// to (KIP-496). An offset that does not exist is not an error. A pending offset of an open transaction is discarded
+/// when the transaction ends.
 pub(crate) fn decide_delete_offsets(
     stored: &Stored,
     request: &OffsetDeleteRequest,
@@ -47,7 +48,7 @@ pub(crate) fn rejected_delete(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }
 
-/// Tombstones for a group and all its offsets, those of open transactions included.
+/// Returns tombstones for a group and all its offsets, those of open transactions included.
 pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record> {
     let group = stored.state().group(group_id);
     let offsets = group.into_iter().flat_map(StoredGroup::offsets).map(|(topic, partition, _)| (topic, partition));
@@ -60,8 +61,8 @@ pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record
     records
 }
 
-/// Tombstones for the offsets of deleted topics, those of open transactions included. An offset that was committed with
-/// another topic id stays: it belongs to a later topic of the same name.
+/// Returns tombstones for the offsets of deleted topics, those of open transactions included. An offset that was
+/// committed with another topic id stays: it belongs to a later topic of the same name.
 pub(crate) fn decide_delete_topics(
     stored: &Stored,
     deleted: &[DeletedTopic],
@@ -98,7 +99,7 @@ pub(super) fn offset_tombstone(group: &Str, topic: &Str, partition: i32) -> Reco
     Record::Offset { group: group.clone(), topic: topic.clone(), partition, value: None }
 }
 
-/// Tombstones for all of a group's records except its offsets.
+/// Returns tombstones for all of a group's records except its offsets.
 pub(super) fn group_tombstones(group: &Str, stored: &StoredGroup) -> Vec<Record> {
     let mut draft = Draft::of(group, stored.consumer.as_deref());
     if stored.consumer.is_some() {

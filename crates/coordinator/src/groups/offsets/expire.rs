@@ -16,7 +16,8 @@ pub(crate) enum Retention<'a> {
         /// When the last member left, in milliseconds of wall time; negative if not known.
         since_ms: i64,
     },
-    /// The group has consumers of these topics. For other topics, retention starts at the commit.
+    /// The group's members subscribe to these topics, whose offsets are kept. For other topics, retention starts at the
+    /// commit.
     Subscribed(&'a BTreeSet<Str>),
     /// The group only stores offsets: retention starts at each commit.
     Unmanaged,
@@ -24,8 +25,8 @@ pub(crate) enum Retention<'a> {
     Kept,
 }
 
-/// Tombstones for a group's expired offsets, and for the group itself if it is empty and has no offsets left. Offsets
-/// that an open transaction may change (`pending`) are kept, and so is their group.
+/// Returns tombstones for a group's expired offsets, and for the group itself if it is empty and has no offsets left.
+/// Offsets that an open transaction may change (`pending`) are kept, and so is their group.
 pub(crate) fn decide_expiry(
     config: &CoordinatorConfig,
     now: WallTime,

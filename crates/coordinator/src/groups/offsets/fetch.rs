@@ -49,7 +49,7 @@ pub(crate) fn rejected_fetch(group_id: &Str, error: ErrorCode) -> OffsetFetchRes
     OffsetFetchResponseGroup { group_id: group_id.clone(), topics: Vec::new(), error_code: error.code() }
 }
 
-/// An offset, unless it was committed for an earlier topic with the same name.
+/// Looks up a committed offset, ignoring one that was committed for an earlier topic with the same name.
 fn find<'a>(
     stored: Option<&'a StoredGroup>,
     topic: &str,

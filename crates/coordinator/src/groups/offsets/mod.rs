@@ -1,4 +1,4 @@
-//! Committed offsets. The functions read the state and decide records; none changes it.
+//! Committed offsets. These functions read the state and return the records to write; they never modify the state.
 
 mod commit;
 mod delete;

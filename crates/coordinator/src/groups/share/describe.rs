@@ -9,9 +9,9 @@ use raftsman_types::{ErrorCode, TopicId};
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::state::share::{ShareGroup, ShareMember};
 
-/// The protocol type and the group type.
+/// The name that is reported as both the group type and the protocol type.
 const SHARE: &str = "share";
-/// The only assignor.
+/// The name of the only assignor for share groups.
 const ASSIGNOR: &str = "simple";
 
 impl ShareGroup {

@@ -23,7 +23,7 @@ pub(super) const JOIN_GROUP_MEMBER_EPOCH: i32 = 0;
 /// The epoch with which a member leaves.
 pub(super) const LEAVE_GROUP_MEMBER_EPOCH: i32 = -1;
 
-/// A share group as it will be once the records decided so far are in the log.
+/// A working copy of a share group, together with the records that have been applied to it but not yet written.
 #[derive(Debug)]
 pub(super) struct Draft<'a> {
     pub id: Str,
@@ -94,7 +94,7 @@ impl Draft<'_> {
             request.member_epoch == JOIN_GROUP_MEMBER_EPOCH || request.subscribed_topic_names.is_some();
         let may_have_missed = is_full_request || request.member_epoch != before.epoch;
         if !may_have_missed && before.epoch == epoch && !self.is_behind() {
-            // A member's target changes only with the assignment's epoch.
+            // There is nothing new to send, because a member's target changes only with the assignment epoch.
             return Ok(None);
         }
         let partitions = self.partitions_of(&member);
@@ -118,7 +118,7 @@ impl Draft<'_> {
         partitions
     }
 
-    /// Removes a member. The others get its partitions.
+    /// Removes a member. Its partitions go to the remaining members with the next target assignment.
     pub fn remove(&mut self, member_id: &Str, interval: Duration) -> Result<(), Rejection> {
         if self.group.member(member_id).is_none() {
             return Err(unknown(member_id, &self.id));
@@ -182,8 +182,8 @@ impl Draft<'_> {
 
     fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
         if !self.group.exists() && self.image.origin.is_some() {
-            // Kafka makes a classic group of any offset that it replays, and fails to load a share
-            // group of that name unless a tombstone comes first.
+            // Write a classic group tombstone first. Kafka creates a classic group for any offset that it replays, and
+            // without the tombstone fails to load a share group of the same name.
             self.records.insert(0, Record::Group { group: self.id.clone(), value: None });
         }
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));

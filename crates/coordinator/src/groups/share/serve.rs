@@ -88,7 +88,8 @@ impl Groups {
         let members = draft.group.size();
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
-            // Members learn of a departed member's partitions only from their next heartbeats.
+            // Lengthen the interval only gradually, because members take over a departed member's partitions only with
+            // their next heartbeats.
             None => calming_interval(members, draft.since_assignment()),
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);

@@ -1,12 +1,12 @@
 //! Which partitions a share group knows, and where it begins to read new ones.
 //!
-//! `share.auto.offset.reset` is for partitions that exist when the group subscribes. All records of
-//! a later partition are newer than the subscription, so the group begins at its first offset
-//! (KAFKA-20742). That applies to partitions added to a topic that the group knows, and to a topic
-//! that is created, or created again, while a member subscribes to its name.
+//! `share.auto.offset.reset` is for partitions that exist when the group subscribes. All records of a later partition
+//! are newer than the subscription, so the group begins at its first offset (KAFKA-20742). That applies to partitions
+//! added to a topic that the group knows, and to a topic that is created, or created again, while a member subscribes
+//! to its name.
 //!
-//! Such a partition is *initializing* until the share coordinator has stored its start offset.
-//! Members do not get it before, because its leader would apply the setting.
+//! Such a partition is *initializing* until the share coordinator has stored its start offset. It is not assigned until
+//! then, because the partition leader would apply `share.auto.offset.reset`.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -98,7 +98,7 @@ impl Draft<'_> {
     }
 }
 
-/// A topic's partitions from this index on.
+/// Lists the topic's partitions whose index is at least `first`.
 fn partitions_from(topic: &TopicImage, first: usize) -> TopicPartitionsInfo {
     let partitions = (0..).take(topic.partitions.len()).skip(first).collect();
     TopicPartitionsInfo { topic_id: topic.id.0, topic_name: Str::copy_from(&topic.name), partitions }

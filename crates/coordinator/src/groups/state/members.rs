@@ -11,7 +11,7 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
     /// Sums over all members, so that a heartbeat need not look at each of them.
     type Totals: Debug + Clone + Default + PartialEq;
 
-    /// Whether the records form a member, and are not just leftovers of a removed one.
+    /// Whether the member exists. False if only leftover records of a removed member remain.
     fn exists(&self) -> bool;
 
     /// The member's `group.instance.id`.
@@ -19,7 +19,8 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
         None
     }
 
-    /// Updates the totals after a member has changed. The default value stands for no member.
+    /// Updates the totals after a member has changed. `before` is the default value for a new member, and `after` is
+    /// the default value for a removed one.
     fn recount(totals: &mut Self::Totals, before: &Self, after: &Self);
 }
 
@@ -44,7 +45,7 @@ pub struct Membership<E, M: StoredMember> {
 }
 
 impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
-    /// Whether the records form a group, and are not just leftovers of a deleted one.
+    /// Whether the group exists. False if only leftover records of a deleted group remain.
     pub fn exists(&self) -> bool {
         self.epoch.is_some()
     }
@@ -114,7 +115,7 @@ impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
         &self.totals
     }
 
-    /// The ids of all members with any record, leftovers included.
+    /// Returns the ids of all members that have any record, including removed members with leftover records.
     pub(super) fn stored(&self) -> impl Iterator<Item = &Str> {
         self.by_id.keys()
     }

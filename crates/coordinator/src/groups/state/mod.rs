@@ -25,7 +25,7 @@ use self::tally::{Delta, Tally};
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct State {
     groups: BTreeMap<Str, StoredGroup>,
-    /// Topic and group, for groups that have offsets of the topic or read it with a topology.
+    /// An index of (topic, group id) pairs, for groups that have offsets for the topic or whose topology reads it.
     readers: Tally<(Str, Str)>,
 }
 
@@ -131,7 +131,7 @@ impl State {
         self.groups.iter()
     }
 
-    /// Like `groups`, from this name on.
+    /// Returns the stored groups in order of name, starting at `first`.
     pub(super) fn groups_from(&self, first: Str) -> impl Iterator<Item = (&Str, &StoredGroup)> {
         self.groups.range(first..)
     }

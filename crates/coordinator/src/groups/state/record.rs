@@ -11,7 +11,8 @@ use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
 const GROUP_METADATA_KEY: i16 = 2;
-/// The topics of a share group in the previews of Kafka 3.9 and 4.0. A hash has replaced them.
+/// The key version of a retired record, in which the previews in Kafka 3.9 and 4.0 stored a share group's topics. The
+/// metadata hash has replaced that record.
 const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
 /// The newest value version without tagged fields. Kafka writes it for offsets and for groups.
 const PLAIN_VALUE: i16 = 3;
@@ -156,7 +157,7 @@ fn offset_value_version(value: &OffsetCommitValue) -> i16 {
 fn offset_value(bytes: Bytes) -> Result<OffsetCommitValue, RecordError> {
     let mut value: OffsetCommitValue = read_versioned(bytes, "offset")?;
     value.metadata = value.metadata.detached();
-    // Any negative time means "none".
+    // Any negative timestamp means that the offset has no expiry time, so normalize it to -1.
     value.expire_timestamp = value.expire_timestamp.max(-1);
     Ok(value)
 }

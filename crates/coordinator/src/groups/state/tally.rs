@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-/// How often each key occurs. Cloning it is cheap at any size.
+/// A multiset that counts how often each key occurs. Cloning it is cheap at any size.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Tally<K: Ord + Clone>(OrdMap<K, usize>);
 
@@ -23,8 +23,8 @@ impl Delta {
         };
     }
 
-    /// The old value to remove from totals and the new one to add when a record is replaced;
-    /// nothing if they are the same.
+    /// Returns the updates to the totals when a record is replaced: remove `before`, and add `after`. Returns no
+    /// updates if both are the same `Arc`.
     pub fn between<'a, T>(
         before: Option<&'a Arc<T>>,
         after: Option<&'a Arc<T>>,

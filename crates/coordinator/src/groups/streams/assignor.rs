@@ -1,11 +1,11 @@
-//! Divides tasks among members evenly, give or take one, and moves as few as possible. Both all
-//! active tasks and the stateful ones alone, which cost more, are balanced.
+//! Divides tasks among members evenly, give or take one, and moves as few as possible. Active tasks are balanced
+//! overall, and stateful tasks, which cost more, are also balanced separately.
 //!
-//! A restarted application is a new member without tasks. It reports which tasks it has state for,
-//! and gets those back where there is a choice, because restoring a large state takes hours.
+//! A restarted application is a new member without tasks. It reports which tasks it has state for, and gets those back
+//! where there is a choice, because restoring a large state takes hours.
 //!
-//! For the same reason a task stays with its state until its next member has a copy. That member
-//! gets it as a warm-up task meanwhile, and a later assignment completes the move.
+//! For the same reason a task stays on the member that has its state until the new owner has a copy. The new owner gets
+//! the task as a warm-up task meanwhile, and a later assignment completes the move.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -22,15 +22,16 @@ use crate::groups::state::streams::{Role, Task, Tasks};
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
-    /// Members of one process share its state on disk, so a process never gets a task twice.
+    /// The id of the member's process. Its members share state on disk, so a process never gets the same task twice.
     pub process_id: &'a str,
     /// The member's part of the last target assignment.
     pub target: Option<&'a Tasks>,
     /// The tasks whose state is on the member's disk, with the offsets that it has reached.
     pub states: &'a [TaskOffset],
-    /// The tasks whose state on that disk is nearly up to date.
+    /// The tasks whose state on the member's disk is within the acceptable recovery lag.
     pub caught_up: Vec<TaskId<'a>>,
-    /// Whether the member reports when a warm-up task has caught up. Other members get their tasks immediately.
+    /// Whether the member reports when a warm-up task has caught up. A member that does not report this gets its tasks
+    /// without a warm-up.
     pub reports_lag: bool,
     /// The client tags of the member's process, such as its zone.
     pub tags: &'a [KeyValue],
@@ -64,7 +65,7 @@ pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Stan
     assignment.given
 }
 
-/// A task, in whatever role.
+/// Identifies a task by subtopology and partition, regardless of its role.
 type TaskId<'a> = (&'a Str, i32);
 
 struct Assignment<'a> {
@@ -72,7 +73,7 @@ struct Assignment<'a> {
     /// For each task, the members that owned it or have its state, best candidate first.
     before: HashMap<TaskId<'a>, Vec<PreviousHolder>>,
     given: Vec<Tasks>,
-    /// The members that have a task now.
+    /// For each task, the indexes of the members that have been given it so far, in any role.
     holders: HashMap<TaskId<'a>, Vec<usize>>,
     spread_over: &'a [String],
     /// One member of each process, grouped by equal values of the tags in `spread_over`.
@@ -175,7 +176,7 @@ impl<'a> Assignment<'a> {
                 None => homeless.push(place),
             }
         }
-        // The first threads of all processes come before the second ones.
+        // Break ties in load by a member's rank within its process, so that tasks spread across processes first.
         let mut queue: BTreeSet<(usize, usize, usize)> = BTreeSet::new();
         for members in threads.values() {
             queue.extend(members.iter().enumerate().map(|(rank, member)| (shares.taken[*member], rank, *member)));
@@ -214,7 +215,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The best candidate among the members that previously held the task as `has`.
+    /// Returns the index of the best-ranked member that previously held the task in the way that `has` specifies.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
@@ -289,7 +290,8 @@ impl<'a> Assignment<'a> {
     }
 }
 
-/// Counts each member's tasks against its share. Shares are equal, except that some have one more.
+/// Tracks each member's task count against its quota. The quota is `each`, and `with_one_more` further members may take
+/// one extra task.
 struct Shares {
     taken: Vec<usize>,
     each: usize,
@@ -297,7 +299,7 @@ struct Shares {
 }
 
 impl Shares {
-    /// Computes the shares for `tasks` more tasks, among members that have `taken` some already.
+    /// Computes the quotas for assigning `tasks` more tasks. `taken` holds the number of tasks that each member has.
     fn new(tasks: usize, taken: Vec<usize>) -> Shares {
         let all = tasks + taken.iter().sum::<usize>();
         let each = all / taken.len();

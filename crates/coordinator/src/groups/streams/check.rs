@@ -9,7 +9,7 @@ use crate::groups::consumer::{Committer, Rejection, check_known_epoch};
 use crate::groups::state::consumer::{JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, Tasks, inputs};
 
-/// The first version of OffsetCommit that tells an epoch from a generation.
+/// The first version of OffsetCommit that supports member epochs.
 const COMMITS_EPOCHS_FROM: i16 = 9;
 /// The maximum number of topic names in a topology. It bounds the work for one heartbeat.
 const MAX_TOPICS: usize = 5_000;
@@ -121,8 +121,8 @@ impl Member {
 }
 
 impl StreamsGroup {
-    /// Checks that the sender may commit offsets. Returns the member whose tasks have to be checked one by one, because
-    /// the commit is from an earlier epoch.
+    /// Checks that the sender may commit offsets. If the commit is from an earlier epoch, returns the member, and the
+    /// caller must check each partition with `check_commit_of`. Otherwise returns `None`.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();

@@ -15,7 +15,7 @@ use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, of_role};
 
 /// Kafka's name for an assignor that moves as few tasks as possible.
 const ASSIGNOR: &str = "sticky";
-/// The group type that ListGroups shows, and the protocol type.
+/// The name that is reported as both the group type and the protocol type.
 const STREAMS: &str = "streams";
 
 impl StreamsGroup {

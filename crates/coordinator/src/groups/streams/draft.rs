@@ -19,17 +19,18 @@ use crate::groups::Record;
 use crate::groups::consumer::DecisionInputs;
 use crate::groups::state::streams::{Change, Current, StreamsGroup, Task, Tasks};
 
-/// Kafka's names, in records, of the settings that assignments depend on.
+/// The keys under which Kafka's group records store the settings that an assignment depends on.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
 const RACK_AWARE_TAGS: &str = "rack.aware.assignment.tags";
 
-/// A streams group as it will be once the records decided so far are in the log.
+/// A working copy of a streams group, together with the records that have been applied to it but not yet written.
 #[derive(Debug)]
 pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, StreamsGroup>,
     pub records: Vec<Record>,
-    /// Whether member states are written in Kafka's numbering. If not, each member keeps that of its last record.
+    /// Whether member states are written in Kafka's numbering. If not, each member keeps the numbering of its last
+    /// record.
     writes_kafkas_numbers: bool,
 }
 
@@ -40,8 +41,8 @@ impl<'a> Draft<'a> {
         Draft { id: id.detached(), group, records: Vec::new(), writes_kafkas_numbers: false }
     }
 
-    /// Stores members' states with Kafka's numbers if no broker of an earlier release can be in this
-    /// cluster. Such a broker would misread them, and could give an active task to two members.
+    /// Makes the draft write member states in Kafka's numbering, unless the cluster may have a broker of an earlier
+    /// release. Such a broker would misread the states, and could give an active task to two members.
     pub(super) fn in_cluster(self, image: &MetadataImage) -> Draft<'a> {
         let writes_kafkas_numbers = image.origin.is_some() || image.feature_level(RAFTSMAN_METADATA_VERSION) >= 1;
         Draft { writes_kafkas_numbers, ..self }
@@ -52,7 +53,7 @@ impl<'a> Draft<'a> {
         self.records.push(Record::Streams { group: self.id.clone(), change });
     }
 
-    /// Removes a member. The others get its tasks with the next assignment.
+    /// Removes a member. Its tasks go to the remaining members with the next target assignment.
     pub(super) fn remove(&mut self, member_id: &Str) {
         self.remove_records(member_id);
         self.bump_epoch();
@@ -102,7 +103,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Computes the target assignment of the group's epoch. Without a plan there are no tasks.
+    /// Computes the target assignment of the group's epoch. If `plan` is `None`, no tasks are assigned.
     pub(super) fn assign<'s>(
         &mut self,
         view: DecisionInputs<'_>,
@@ -141,7 +142,7 @@ impl<'a> Draft<'a> {
         })));
     }
 
-    /// Takes a member one step towards its target.
+    /// Moves a member's current assignment one step towards its target assignment.
     pub(super) fn reconcile(&mut self, member_id: &Str, owned: Option<&Tasks>) {
         // Members that come before the first assignment get the epoch 1, because 0 is for joining.
         let epoch = self.group.assignment_epoch().max(1);

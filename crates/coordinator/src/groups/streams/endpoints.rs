@@ -38,7 +38,7 @@ fn of_member(
     })
 }
 
-/// The partitions that tasks read. A topic with fewer partitions has none for the last tasks.
+/// Returns the input partitions of `tasks`. A task reads nothing from a topic that has no partition with its index.
 fn topics(
     subtopologies: &Subtopologies<'_>,
     tasks: &BTreeMap<Str, Vec<i32>>,
@@ -58,8 +58,8 @@ fn topics(
     topics
 }
 
-/// A hash of what [`find`] returns; 0 if that is empty. Members send the hash that they know. It
-/// depends only on the content, so the next coordinator computes the same.
+/// Returns a hash of the endpoint information from [`find`], or 0 if there are no endpoints. Members send the last hash
+/// that they received. The hash depends only on the content, so a new coordinator computes the same value.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

@@ -94,7 +94,7 @@ pub(super) fn apply_heartbeat(
     let is_delayed = !delay.is_zero();
     if is_behind && !is_delayed {
         match &survey.plan {
-            // There are no tasks to give or to take.
+            // The topology is not ready and no member's target has tasks, so the assignor need not run.
             Err(_) if draft.group.totals().owners == 0 => draft.finish_assignment(view.now.wall),
             plan => draft.assign(view, plan.as_ref().ok(), &|member_id| beat.progress_of(member_id)),
         }
@@ -223,9 +223,9 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
     u64::try_from(now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// The heartbeat interval that a group wants: short while it rebalances or waits for internal topics, and then growing,
-/// so that a departed member's tasks move soon. Missing source topics do not shorten the interval, because clients stop
-/// waiting for them after two intervals.
+/// Returns the group's preferred heartbeat interval. It is short while the group rebalances or waits for internal
+/// topics, and then grows only gradually, so that a departed member's tasks move soon. Missing source topics do not
+/// shorten the interval, because clients stop waiting for them after two intervals.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
@@ -258,7 +258,8 @@ fn admit(
     Ok(())
 }
 
-/// The sender of a request, if it is a member and nobody else has its `group.instance.id`.
+/// Looks up the member that sent a request. Fails if the member or its `group.instance.id` is unknown, or if another
+/// member has that instance id.
 fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'a Member, Rejection> {
     if let Some(instance) = instance {
         let Some((holder, _)) = draft.group.static_member(instance) else {

@@ -1,14 +1,13 @@
 //! Streams groups (KIP-1071): the instances of a Kafka Streams application share its *tasks*.
 //!
-//! An application sends its topology: subtopologies with the topics that they read and keep state
-//! in. Each subtopology has as many tasks as its widest input has partitions. The coordinator asks
-//! for missing internal topics to be created, and as soon as all topics exist, it makes a target
-//! assignment. Members reconcile as in consumer groups: a task is revoked before another member
-//! gets it. Besides its active tasks, a member may keep copies of the state of others (standby
-//! tasks), and build up the state of tasks that will move to it (warm-up tasks).
+//! An application sends its topology: subtopologies with the topics that they read and keep state in. Each subtopology
+//! has as many tasks as its largest input topic has partitions. The coordinator asks for missing internal topics to be
+//! created, and as soon as all topics exist, it makes a target assignment. Members reconcile as in consumer groups: a
+//! task is revoked before another member gets it. Besides its active tasks, a member may keep copies of the state of
+//! others (standby tasks), and build up the state of tasks that will move to it (warm-up tasks).
 //!
-//! Everything but [`SoftState`] is durable. Reading order: `state::streams`, `topology`,
-//! `assignor`, `heartbeat`, `reconcile`, `serve`.
+//! Everything but [`SoftState`] is durable. Reading order: `state::streams`, `topology`, `assignor`, `heartbeat`,
+//! `reconcile`, `serve`.
 
 mod assignor;
 mod check;

@@ -1,5 +1,5 @@
-//! Tasks that have read a topic which was deleted. Their positions mean nothing in a new topic of
-//! the same name, so their members revoke them, and get them again to start from the beginning.
+//! Handles outdated tasks, which have read a topic that was since deleted. Their positions are meaningless in a new
+//! topic of the same name, so the tasks are revoked and then reassigned to start from the beginning.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,8 @@ use crate::groups::state::streams::{Current, OUTDATED, Role, StreamsGroup, input
 use crate::groups::{Record, State};
 use crate::runtime::DeletedTopic;
 
-/// Marks the active tasks that read one of these topics, and starts an epoch in their groups.
+/// Returns the records that mark the active tasks that read a deleted topic as outdated, and that bump the epochs of
+/// their groups. Only groups for which `is_meant` returns true are affected.
 pub(in crate::groups) fn decide_outdated_tasks(
     state: &State,
     deleted: &[DeletedTopic],

@@ -11,8 +11,8 @@ use crate::groups::state::streams::{Member, Role, Task};
 
 /// The offset that Kafka Streams reports if it does not know one.
 const UNKNOWN: i64 = i64::MAX;
-/// Kafka Streams learns the end of a changelog only from records that it reads. A warm-up task
-/// without a known end that has not advanced for this long has nothing left to read.
+/// A warm-up task with an unknown changelog end offset is considered caught up once it has not advanced for this long.
+/// Kafka Streams learns the end offset only from records that it reads, so a task with nothing to read reports none.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
 /// The task offsets that a member has reported. Each is a sum over the task's changelogs.

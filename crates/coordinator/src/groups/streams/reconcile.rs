@@ -1,7 +1,7 @@
 use crate::groups::state::consumer::MemberState;
 use crate::groups::state::streams::{Current, Held, OUTDATED, Role, Task, Tasks};
 
-/// A member's target assignment, and what limits its next step.
+/// The inputs for reconciling a member: its target assignment, and the ownership that constrains its next step.
 #[derive(Clone, Copy)]
 pub(super) struct Goal<'a> {
     /// The member's part of the target assignment.
@@ -20,7 +20,7 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch && member.is_stable() => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
-        // The member advances by one epoch, even if it has to revoke more next.
+        // The revocation is complete, so the member's epoch advances, even if the member has more to revoke.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),
         MemberState::Stable | MemberState::Unreleased | MemberState::Unknown => advance(member, member.epoch, goal),
     }
@@ -51,7 +51,7 @@ fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     with(member, goal.epoch, state, assigned, Held::new())
 }
 
-/// The task in each role that it can take without being revoked first.
+/// Returns a copy of `task` for each role that the task can keep or switch to without being revoked first.
 fn continuations(task: &Task) -> impl Iterator<Item = Task> {
     let roles: &[Role] = match task.role {
         Role::Active => &[Role::Active],

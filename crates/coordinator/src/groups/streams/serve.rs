@@ -33,7 +33,8 @@ pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<St
     }
 }
 
-/// The missing topics that the member is not authorized to create. As in Kafka, no topic is created if there are any.
+/// Returns the missing topics that the member is not authorized to create. As in Kafka, one such topic prevents the
+/// creation of all of them.
 fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [CreatableTopic]) -> Vec<&'a Str> {
     let may_create = |name: &Str| {
         let any = (Operation::Create, Resource::Cluster);
@@ -104,7 +105,7 @@ impl Groups {
         let outcome = apply_heartbeat(&mut draft, view, heartbeat)?;
         let mut response = outcome.response;
         if origin.version == 0 {
-            // Kafka does not send an interval to clients of that version either.
+            // As in Kafka, version 0 clients get no task offset interval.
             response.task_offset_interval_ms = 0;
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();

@@ -40,8 +40,8 @@ pub struct TopicsToCreate {
 }
 
 impl SoftState {
-    /// The first member that has asked to shut down the application. `asking` is a member that asks
-    /// now.
+    /// Returns the first member that requested the application's shutdown. `asking` is the sender of the current
+    /// heartbeat if it requests a shutdown, and is recorded if it is the first.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
         if self.shutdown.is_none() {
             self.shutdown = asking.map(Str::detached);
@@ -49,7 +49,8 @@ impl SoftState {
         self.shutdown.as_ref()
     }
 
-    /// Whether to ask for internal topics now. If so, the wait for the response starts.
+    /// Returns whether an attempt to create internal topics is due. If so, defers the next attempt by
+    /// `RESPONSE_TIMEOUT`.
     pub(super) fn may_create(&mut self, now: MonotonicTime) -> bool {
         let may_create = now >= self.next_creation;
         if may_create {

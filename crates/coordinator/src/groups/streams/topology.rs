@@ -12,7 +12,7 @@ use raftsman_types::listed;
 
 use crate::groups::state::streams::inputs;
 
-/// How many topics a message names; the others are only counted.
+/// The maximum number of topics that a message lists by name. Further topics are only counted.
 pub(super) const TOPICS_IN_MESSAGES: usize = 10;
 
 /// The tasks of each subtopology.
@@ -29,17 +29,17 @@ pub(super) struct SubtopologyTasks {
 /// Why a topology's tasks cannot be assigned.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum TopologyError {
-    /// Topics that the application's owner has to create.
+    /// Source topics are missing. The application's owner has to create them.
     MissingSources(String),
     /// Copartitioned or internal topics have the wrong partition count.
     WronglyPartitioned(String),
-    /// Internal topics that the coordinator has to create.
+    /// These internal topics are missing. The coordinator has to create them.
     MissingInternal(Vec<CreatableTopic>),
     /// The topology contradicts itself.
     Invalid(String),
 }
 
-/// Finds the number of tasks of each subtopology: the partitions of its widest input.
+/// Computes the number of tasks of each subtopology, which is the highest partition count among its input topics.
 pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) -> Result<TaskPlan, TopologyError> {
     let mut counts = Counts::new(topology, image);
     let sources = topology.subtopologies.iter().flat_map(|subtopology| &subtopology.source_topics);
@@ -91,7 +91,7 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
     CreatableTopic {
         name: topic.name.clone(),
         num_partitions,
-        // 0 stands for the cluster's default.
+        // A topology requests the cluster's default replication factor with 0, but CreateTopics uses -1.
         replication_factor: if topic.replication_factor > 0 { topic.replication_factor } else { -1 },
         configs: configs.collect(),
         ..CreatableTopic::default()
@@ -102,8 +102,8 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
 struct Counts<'a> {
     topology: &'a StreamsGroupTopologyValue,
     image: &'a MetadataImage,
-    /// Repartition topics. Those without a partition count get it from the subtopologies that write
-    /// to them.
+    /// The partition count of each repartition topic. An unspecified count is `None` until it is derived from the
+    /// subtopologies that write to the topic.
     between: BTreeMap<&'a Str, Option<i32>>,
 }
 
@@ -126,8 +126,8 @@ impl<'a> Counts<'a> {
         self.between.get(name).copied().unwrap_or_else(|| self.existing(name))
     }
 
-    /// Gives each repartition topic as many partitions as the widest input of the subtopologies
-    /// that write to it.
+    /// Gives each repartition topic as many partitions as the largest input topic of the subtopologies that write to
+    /// it.
     fn follow_sources(&mut self) -> Result<(), TopologyError> {
         let mut writers: BTreeMap<&Str, Vec<&'a Subtopology>> = BTreeMap::new();
         for subtopology in &self.topology.subtopologies {
@@ -150,7 +150,7 @@ impl<'a> Counts<'a> {
             };
             let mut found: Vec<(&'a Str, i32)> = open.iter().filter_map(|name| widest(name, true)).collect();
             if found.is_empty() {
-                // Where subtopologies feed each other in a cycle, the inputs known so far decide.
+                // The remaining topics depend on each other in a cycle, so use only the partition counts known so far.
                 found = open.iter().filter_map(|name| widest(name, false)).collect();
             }
             if found.is_empty() {
@@ -193,7 +193,7 @@ impl<'a> Counts<'a> {
         if let Some(count) = source.filter(|_| sources.values().all(|count| *count == source)) {
             let mut asked = between.iter().filter_map(|topic| Some((&topic.name, fixed(topic)?)));
             if let Some((name, asked)) = asked.find(|(_, asked)| *asked != count) {
-                // Kafka's wording, which applications match on.
+                // Keep Kafka's exact wording, because applications match on this message.
                 return Err(TopologyError::WronglyPartitioned(format!(
                     "Number of partitions [{asked}] of repartition topic [{name}] doesn't match number of partitions [{count}] of \
                      the source topic."

@@ -50,7 +50,7 @@ fn rules_of(acls: &[AclCreation]) -> impl Iterator<Item = Rule> {
     rules.into_iter().map(|(rule, operations)| Rule { operations, ..rule })
 }
 
-/// The wildcards of filters, such as `ANY`, are refused, so a deletion takes only what it names.
+/// The wildcards of filters, such as `ANY`, are rejected, so a deletion takes only what it names.
 fn acls_of(rules: Vec<Rule>) -> Result<Vec<AclCreation>, Failure> {
     if rules.is_empty() || rules.iter().any(|rule| rule.operations.is_empty()) {
         return Err(Failure::bad_request("choose at least one operation"));

@@ -103,7 +103,7 @@ struct NewOffset {
     offset: i64,
 }
 
-/// Commits offsets. The body is the answer of [`preview`].
+/// Commits offsets. The body is the response of [`preview`].
 pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
     let (name, Reset { offsets }) = (query.need("name")?, parse_up_to(body, RESET_BYTES).await?);
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {

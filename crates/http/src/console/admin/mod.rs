@@ -21,7 +21,7 @@ use super::response::{Failure, HandlerResult, Json};
 
 /// The client, the broker and the controller each copy every setting or rule of a request.
 const BODY_BYTES: usize = 512 << 10;
-/// Users, ACLs or quotas in one answer.
+/// Users, ACLs or quotas in one response.
 const LISTED: usize = 2_000;
 
 async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
@@ -35,7 +35,7 @@ async fn parse_up_to<T: DeserializeOwned>(body: Body, limit: usize) -> Result<T,
         .map_err(|error| Failure::bad_request(format!("invalid request body: {error}")))
 }
 
-/// Tells a refusal from a lost answer, after which the change may have been made.
+/// Distinguishes a rejection from a lost response, after which the change may have been made.
 fn outcome(result: Result<(), ClientError>) -> HandlerResult {
     use ErrorCode::*;
     let Err(error) = result else { return Ok(Json(json!({}))) };

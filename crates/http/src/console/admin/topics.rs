@@ -17,7 +17,7 @@ use crate::console::response::{Failure, HandlerResult};
 use crate::console::topics::find;
 use crate::console::user::ConsoleUser;
 
-/// How long an answer waits until this node knows of a new topic.
+/// How long a response waits until this node knows of a new topic.
 const CATCHING_UP: Duration = Duration::from_secs(2);
 /// In DeleteRecords: up to the high watermark.
 const ALL_RECORDS: i64 = -1;

@@ -28,7 +28,7 @@ pub(crate) async fn list(user: ConsoleUser, query: Query) -> HandlerResult {
 struct NewPassword {
     password: String,
     mechanisms: Vec<String>,
-    /// Refuses to replace the password of a user that exists.
+    /// Rejects replacing the password of a user that exists.
     #[serde(default)]
     is_new: bool,
 }

@@ -47,7 +47,7 @@ impl Logins {
         self.tokens(headers).find_map(user).map(Principal::User)
     }
 
-    /// The answer to a request without a user. The page shows its login form for it.
+    /// The response to a request without a user. The page shows its login form for it.
     pub fn demand(&self) -> Response {
         let message = match self.passwords.is_empty() {
             false => "log in with a user of this cluster",
@@ -67,7 +67,7 @@ impl Logins {
         cookies.filter_map(|cookie| cookie.trim().strip_prefix(&self.cookie_name)?.strip_prefix('='))
     }
 
-    /// Without `Path`, a cookie is only sent to `api/`, also behind a proxy in a folder.
+    /// Without `Path`, a cookie is only sent to `api/`, also behind a proxy with a path prefix.
     fn cookie(&self, token: &str, seconds: u64, is_secure: bool) -> String {
         let secure = if is_secure { "; Secure" } else { "" };
         format!("{}={token}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}", self.cookie_name)

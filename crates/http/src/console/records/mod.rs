@@ -37,7 +37,7 @@ pub(super) use single::{Place, find};
 pub(crate) use single::{part, record};
 use view::Detail;
 
-/// Records in one answer, if the page does not ask for another number, and at most.
+/// Records in one response, if the page does not ask for another number, and at most.
 const RECORDS: usize = 50;
 const MAX_RECORDS: usize = 500;
 /// How long one part of a search takes at most, apart from the requests that are under way.
@@ -254,7 +254,7 @@ fn respond(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder
     }))
 }
 
-/// Waits for records that fit. Without any, the answer comes after a while and has only the cursor.
+/// Waits for records that fit. Without any, the response comes after a while and has only the cursor.
 async fn tail(
     client: &Client,
     schemas: Schemas<'_>,

@@ -55,7 +55,7 @@ pub(super) async fn piece(read: &impl Read, at: &TopicPartition, request: ReadRe
             offset if offsets.binary_search(&offset).is_ok() => Status::Committed,
             offset if offset >= committed.end => Status::HeldBack,
             offset if offset < committed.next => Status::Aborted,
-            // The first answer was shorter and does not tell.
+            // The first response was shorter and does not tell.
             offset => return Ok(Piece { next: offset, ..piece }),
         };
         piece.records.push((record, status));
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
     use crate::console::schemas::sample::record;
 
-    /// Offset 1 is aborted, and a transaction is open from 3 on. A `read_committed` answer ends
+    /// Offset 1 is aborted, and a transaction is open from 3 on. A `read_committed` response ends
     /// before this offset.
     struct Fake(i64);
 
@@ -103,7 +103,7 @@ mod tests {
         }
     }
 
-    /// Gives this many empty answers first.
+    /// Returns this many empty responses first.
     struct Loading(Cell<usize>);
 
     impl Read for Loading {

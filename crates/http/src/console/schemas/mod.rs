@@ -27,9 +27,9 @@ use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 pub(crate) use decoder::{Decoder, Reading, header};
 
-/// Subjects in one answer, and versions of one subject.
+/// Subjects in one response, and versions of one subject.
 const LISTED: usize = 2_000;
-/// Reasons in one answer why a version cannot read another's data.
+/// Reasons in one response why a version cannot read another's data.
 const PROBLEMS: usize = 100;
 /// How long slow work waits for its thread.
 const TURN: Duration = Duration::from_secs(10);
@@ -115,7 +115,7 @@ impl<'a> Schemas<'a> {
         self.source.fresh().await.map_err(|why| Failure::new(StatusCode::SERVICE_UNAVAILABLE, why))
     }
 
-    /// The right comes first, so that a refused user does not learn whether the subject exists.
+    /// The permission check comes first, so that a denied user does not learn whether the subject exists.
     pub async fn fresh_for(self, subject: &Subject) -> Result<Arc<Registry>, Failure> {
         if !self.may_read(subject) {
             let message = format!("{} may not read the subject {:?}", self.caller.principal, subject.as_str());

@@ -29,7 +29,7 @@ const VERSIONS: &[(&str, i32, &str, &str)] = &[
 
 /// A source whose subjects that begin with `hidden` may not be read.
 pub(crate) struct Sample {
-    /// What the leader answers.
+    /// The leader's response.
     pub fresh: Result<Arc<Registry>, String>,
     pub current: Option<Arc<Registry>>,
     pub questions: AtomicUsize,

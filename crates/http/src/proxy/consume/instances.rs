@@ -33,7 +33,7 @@ pub(in crate::proxy) struct Instances {
 }
 
 impl Instances {
-    /// Lets all instances commit and leave their groups, and refuses new ones.
+    /// Lets all instances commit and leave their groups, and rejects new ones.
     pub async fn stop(&self) {
         self.is_stopping.send_replace(true);
         if timeout(STOP_TIMEOUT, self.is_stopping.closed()).await.is_err() {

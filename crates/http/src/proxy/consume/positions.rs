@@ -10,7 +10,7 @@ use raftsman_types::TopicPartition;
 /// For each partition, the offset of the next record.
 pub(super) type Offsets = BTreeMap<TopicPartition, i64>;
 
-/// Belongs to an answer with records.
+/// Belongs to a response with records.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Receipt(Arc<AtomicBool>);
 
@@ -24,7 +24,7 @@ impl Receipt {
 pub(super) struct Positions {
     /// A partition is missing while its leader is asked for an offset.
     read: Offsets,
-    /// The positions after the last answer.
+    /// The positions after the last response.
     sending: Option<(Offsets, Receipt)>,
     /// What may be committed automatically.
     confirmed: Offsets,
@@ -40,14 +40,14 @@ impl Positions {
         &self.read
     }
 
-    /// Like [`read`](Self::read), and an answer that has not been sent by now will never count.
+    /// Like [`read`](Self::read), and a response that has not been sent by now will never count.
     pub fn settle(&mut self) -> &Offsets {
         self.read();
         self.sending = None;
         &self.read
     }
 
-    /// Whether a connection still has a part of the last answer to take.
+    /// Whether a connection still has a part of the last response to take.
     pub fn is_sending(&mut self) -> bool {
         self.read();
         self.sending.as_ref().is_some_and(|(_, receipt)| Arc::strong_count(&receipt.0) > 1)

@@ -30,18 +30,18 @@ use crate::proxy::media::{DataFormat, MediaType};
 use crate::proxy::response::{Failure, HandlerResult, admit};
 
 const MAX_TIMEOUT: Duration = Duration::from_secs(60);
-/// The limits of an answer, for its keys and values and for its JSON. It has at least one record.
+/// The limits of a response, for its keys and values and for its JSON. It has at least one record.
 const MAX_DATA_BYTES: u64 = 1 << 20;
 const MAX_JSON_BYTES: usize = 2 << 20;
 /// How long a read keeps the session from heartbeats and other requests.
 const TURN: Duration = Duration::from_millis(200);
-/// How long an answer that has records waits for more, such as those of other leaders.
+/// How long a response that has records waits for more, such as those of other leaders.
 const LINGER: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 16 << 10;
 
-/// A read takes about six times its data in memory, so only this many fetch a full answer at once.
+/// A read takes about six times its data in memory, so only this many fetch a full response at once.
 const FULL_READS: usize = 8;
-/// After an answer of this size, more records are likely to be waiting.
+/// After a response of this size, more records are likely to be waiting.
 const BACKLOG_BYTES: usize = 256 << 10;
 static BACKLOG_READS: Semaphore = Semaphore::const_new(FULL_READS);
 /// Each read in progress holds a clone.
@@ -70,7 +70,7 @@ pub(crate) async fn records(call: Call, _: Body) -> HandlerResult {
         if std::mem::take(&mut is_first_turn) {
             session.positions.confirm();
         }
-        // Until another read's answer is sent or dropped, it is open where this one begins.
+        // Until another read's response is sent or dropped, it is open where this one begins.
         let waits = session.positions.is_sending() && session.responded_at.elapsed() < WAIT_TIMEOUT;
         if !waits {
             session.begin_read()?;
@@ -107,7 +107,7 @@ pub(crate) async fn records(call: Call, _: Body) -> HandlerResult {
     new_page().into_response(Receipt::default())
 }
 
-/// An answer while it is put together.
+/// A response while it is put together.
 struct Page<'a> {
     call: &'a Call,
     format: DataFormat,

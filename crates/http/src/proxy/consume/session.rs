@@ -191,7 +191,7 @@ impl Session {
         }
     }
 
-    /// Comes before the calls of [`fetch`](Self::fetch) for one answer.
+    /// Comes before the calls of [`fetch`](Self::fetch) for one response.
     pub fn begin_read(&mut self) -> Result<(), Failure> {
         if self.subscription.is_none() && self.partitions.is_empty() {
             return Err(Failure::new(ILLEGAL_STATE, "post a subscription or assignments first"));

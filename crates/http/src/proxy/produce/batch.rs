@@ -18,7 +18,7 @@ use crate::proxy::response::{Failure, HandlerResult};
 use crate::proxy::users::{Charge, User};
 
 const MAX_RECORDS: usize = 50_000;
-/// An answer has this many bytes for each record, which [`memory_of`] includes, and `TEXTS_BYTES`
+/// A response has this many bytes for each record, which [`memory_of`] includes, and `TEXTS_BYTES`
 /// more. So the first errors have their whole texts, and those of many more are cut.
 const OUTCOME_BYTES: usize = 256;
 const TEXTS_BYTES: usize = 16 << 10;
@@ -92,7 +92,7 @@ async fn write(user: &User, records: Vec<(i32, ProducerRecord)>, metrics: &Proxy
     outcomes
 }
 
-/// The list `offsets` of an answer.
+/// The list `offsets` of a response.
 #[derive(Default)]
 struct Outcomes {
     json: String,

@@ -143,7 +143,7 @@ async fn register(call: &Call, subject: &Subject, format: Format, text: &str) ->
     })
 }
 
-/// A schema that the caller may not read is refused like a missing one.
+/// A schema that the caller may not read is reported like a missing one.
 async fn find(call: &Call, subject: &Subject, id: Option<i32>, number: Option<i32>) -> Result<Encoder, Failure> {
     let service = &call.proxy.schemas;
     let may_read = |subject: &Subject| service.may_read(&call.caller, subject);

@@ -22,11 +22,11 @@ use super::response::Failure;
 /// The limit for a request of version 2, and for one record of version 3.
 const BODY_BYTES: usize = 8 << 20;
 const MAX_HEADERS: usize = 1_000;
-/// What the answer for a record takes beside the text of its error.
+/// What the response for a record takes beside the text of its error.
 const RESPONSE_FIELDS_BYTES: usize = 80;
 
 /// The topic in the path. As for any producer, it is created if `auto.create.topics.enable` and the
-/// caller's rights allow that.
+/// caller's permissions allow that.
 async fn find_topic(call: &Call) -> Result<Arc<TopicImage>, Failure> {
     let name = call.parameter("topic");
     validate_topic_name(name).map_err(|why| Failure::new(40002, why.to_string()))?;
@@ -65,7 +65,7 @@ impl Placement {
     }
 }
 
-/// What a record takes in memory, with its place in the queues and its answer.
+/// What a record takes in memory, with its place in the queues and its response.
 fn memory_of(record: &ProducerRecord) -> usize {
     record.size_in_bytes() + 64 * record.headers.len() + 384
 }

@@ -31,9 +31,9 @@ use crate::proxy::users::{Charge, User};
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Records of one stream that wait for their brokers.
 const IN_FLIGHT: usize = 256;
-/// Many clients read no answer before they have sent their whole body.
+/// Many clients read no response before they have sent their whole body.
 const UNREAD_LINES: usize = 20_000;
-/// What each object is charged for its answer.
+/// What each object is charged for its response.
 const LINE_BYTES: usize = 768;
 /// How long a stream keeps its schemas and partitions before it looks them up again.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ const STRATEGIES: [(&str, SubjectNameStrategy); 3] = [
     ("TOPIC_RECORD_NAME", SubjectNameStrategy::TopicRecordName),
 ];
 
-/// A record that the producer has, and its answer without the offset.
+/// A record that the producer has, and its response without the offset.
 type Sent = Result<(Delivery, Value), Failure>;
 
 pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
@@ -52,7 +52,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     format_of_body(call.header("content-type"))?;
     let user = call.user()?;
     let mut objects = Objects { chunks: body.into_data_stream(), rest: Bytes::new() };
-    // The body is read before the answer begins, because that sends `100 Continue`.
+    // The body is read before the response begins, because that sends `100 Continue`.
     let first = objects.next(&user).await?.ok_or_else(|| Failure::new(422, "the body has no record"))?;
     let placement = Placement::new(find_topic(&call).await?);
     let metrics = call.proxy.metrics.clone();
@@ -66,7 +66,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     Ok(Response::new(Body::from_stream(lines)))
 }
 
-/// Answers records in their order. If the client is gone or does not read, no more are taken, and
+/// Responds to records in their order. If the client is gone or does not read, no more are taken, and
 /// those under way are still waited for.
 async fn respond_to_all(
     mut settling: mpsc::Receiver<(Sent, Charge)>,
@@ -108,7 +108,7 @@ impl Objects {
             if object.len() + piece.len() > BODY_BYTES {
                 return Err(Failure::new(413, format!("a record may have at most {BODY_BYTES} bytes of JSON")));
             }
-            // The answer to a short, invalid object takes memory, too.
+            // The response to a short, invalid object takes memory, too.
             charge.add_within(WAIT_TIMEOUT, user, piece.len() + end.map_or(0, |_| LINE_BYTES)).await?;
             object.extend_from_slice(&piece);
             if end.is_some() {
@@ -137,7 +137,7 @@ struct Writer {
 }
 
 impl Writer {
-    /// A record that is refused does not end the stream. A body that cannot be split does.
+    /// A record that is rejected does not end the stream. A body that cannot be split does.
     async fn write_all(&mut self, first: (Vec<u8>, Charge), mut objects: Objects, sent: mpsc::Sender<(Sent, Charge)>) {
         let mut next = Ok(Some(first));
         while let Ok(place) = sent.reserve().await {

@@ -16,8 +16,8 @@ const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
 /// it hides failed write-backs, and for others this is unknown.
 const RELIABLE: [u32; 2] = [0xef53, 0x5846_5342];
 
-/// The first kernel whose `syncfs` reports a journal that could not be written. Failed write-backs
-/// are reported since 5.8.
+/// The first kernel whose `syncfs` reports a failed write of the file system's journal. Failed write-backs are reported
+/// since 5.8.
 const RELIABLE_FROM: (u32, u32) = (5, 17);
 
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl Platform for Linux {
         let mut slices = [IoSliceMut::new(buffer)];
         let read = || rustix::io::preadv2(file, &mut slices, offset, ReadWriteFlags::NOWAIT);
         match rustix::io::retry_on_intr(read) {
-            // A kernel before 4.14, or a file system that does not report what is in memory.
+            // Non-blocking reads are unsupported before Linux 4.14 and on some file systems.
             Err(Errno::OPNOTSUPP | Errno::INVAL | Errno::NOSYS) => Err(ErrorKind::Unsupported.into()),
             read => Ok(read?),
         }
@@ -73,8 +73,8 @@ impl Platform for Linux {
         Ok(is_reliable.then_some(sync))
     }
 
-    /// Takes an open file description (OFD) lock. A classic POSIX lock belongs to the process, which
-    /// loses it by closing any descriptor of the file, as a failed second attempt to lock does.
+    /// Takes an open file description (OFD) lock. A classic POSIX lock is released when the process closes any
+    /// descriptor of the file, so a failed second attempt to lock would release it.
     fn lock_records(&self, file: &File) -> io::Result<()> {
         let whole_file = whole_file();
         #[expect(unsafe_code, reason = "rustix has no binding of this command")]
@@ -97,7 +97,7 @@ fn is_reliable(file_system: u32, kernel: (u32, u32)) -> bool {
     RELIABLE.contains(&file_system) && kernel >= RELIABLE_FROM
 }
 
-/// The first two numbers of a release such as `6.1.0-13-amd64`; 0 for a missing one.
+/// Parses the major and minor version from a kernel release such as `6.1.0-13-amd64`. A missing number is 0.
 pub(in crate::fs) fn kernel_version(release: &str) -> (u32, u32) {
     let mut numbers = release.split(['.', '-']).map(|number| number.trim().parse().unwrap_or(0));
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))

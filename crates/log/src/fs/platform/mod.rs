@@ -19,7 +19,7 @@ pub(super) type VolumeSync = fn(&File) -> io::Result<()>;
 
 /// Platform-specific file operations. The default methods are portable fallbacks, which are slower but as durable.
 pub(super) trait Platform: Debug + Sync {
-    /// Switches direct I/O on or off. Returns whether the file system agreed.
+    /// Switches direct I/O on or off. Returns whether the change succeeded.
     fn set_direct(&self, _file: &File, _is_direct: bool) -> bool {
         false
     }
@@ -48,13 +48,14 @@ pub(super) trait Platform: Debug + Sync {
         Ok(())
     }
 
-    /// `None` unless a sync of this directory's volume waits for the disk and reports errors.
+    /// Returns the function that syncs this directory's whole volume. Returns `None` unless such a sync is known to
+    /// wait for the disk and report errors.
     fn volume_sync(&self, _directory: &File) -> io::Result<Option<VolumeSync>> {
         Ok(None)
     }
 
-    /// Excludes record locks from a file that has an `flock`. On macOS and the BSDs, the `flock`
-    /// already does.
+    /// Prevents other processes from taking an `fcntl` record lock on a file that is already locked with `flock`. The
+    /// default does nothing, because on macOS and the BSDs `flock` is sufficient.
     fn lock_records(&self, _file: &File) -> io::Result<()> {
         Ok(())
     }

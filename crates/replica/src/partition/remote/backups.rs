@@ -12,7 +12,8 @@ use crate::partition::core::Core;
 
 #[derive(Default)]
 pub(super) struct Backups {
-    /// The last listing and its expiry. Locked during the request, which all partitions share.
+    /// The cached list of backups and its expiry time. The mutex is held during a refresh, so that
+    /// all partitions share one request.
     listed: tokio::sync::Mutex<Option<(Result<ListedBackups, BucketError>, MonotonicTime)>>,
     /// The metadata version at which this broker first saw each abandoned key prefix.
     abandoned: Mutex<BTreeMap<TopicId, u64>>,
@@ -34,7 +35,8 @@ impl Remote {
         listed
     }
 
-    /// For each abandoned key prefix, a metadata version such that no backup at or after it contains the topic.
+    /// Returns the metadata version at which this broker first saw each deleted topic's key prefix
+    /// as abandoned. No backup at or after that version contains the topic.
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));

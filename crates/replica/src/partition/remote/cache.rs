@@ -97,9 +97,9 @@ impl Cache {
         stored.object.as_ref().ok().cloned()
     }
 
-    /// Queues a download unless the object is cached. Returns whether the object is cached. A prefetch
-    /// (`ahead`) is downloaded only if the protected blocks and downloads then fill at most half of the
-    /// space.
+    /// Queues a download unless the object is cached, and returns whether it is cached. A prefetch
+    /// (`ahead`) starts only if downloads and blocks that cannot be evicted would then fill at most
+    /// half of the cache.
     ///
     /// # Errors
     /// The object's last download has failed.

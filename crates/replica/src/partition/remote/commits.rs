@@ -26,7 +26,7 @@ pub(crate) struct CommitQueue {
     pub wake: Notify,
 }
 
-/// One request to the controller.
+/// The remote log changes that are sent to the controller in one request.
 pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
 
 impl CommitQueue {
@@ -82,7 +82,7 @@ impl CommitBatch {
 }
 
 impl ReplicaState {
-    /// Whether the metadata here shows the change, or that it can never apply.
+    /// Whether the request needs no further retry, because this broker's metadata shows that it is applied or obsolete.
     fn has_settled(&self, request: &RemoteLogRequest) -> bool {
         self.copying_epoch() != Some(request.leader_epoch)
             || match request.change {
@@ -124,8 +124,8 @@ impl Partition {
         Ok(deleted)
     }
 
-    /// Waits for what [`request_remote_start`](Self::request_remote_start) has begun. Returns the start of a
-    /// tiered log, and `None` immediately for other logs.
+    /// Waits until the metadata has the start offset from [`request_remote_start`](Self::request_remote_start), and
+    /// returns the log start offset. Returns `None` immediately if the log is not tiered.
     pub async fn wait_for_remote_start(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {

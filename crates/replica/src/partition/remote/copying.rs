@@ -1,4 +1,4 @@
-//! Runs a leader's copier, and gives it the replica's log.
+//! Runs a leader's copier, which uploads the replica's log to object storage.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
 use crate::{FetchError, FetchRead, Isolation};
 
-/// The target size of an uploaded piece. The last read may exceed it.
+/// The target size of an uploaded object. The object can be larger by up to one read.
 const PIECE_BYTES: usize = 32 << 20;
 /// How much is read under the replica's lock at a time.
 const READ_BYTES: usize = 512 << 10;
@@ -33,7 +33,7 @@ pub(in crate::partition) struct CopierSlot {
     copier: tokio::sync::Mutex<Option<Box<Copier>>>,
 }
 
-/// A replica that leads in one epoch.
+/// The copier's access to a leader replica, valid for one leader epoch.
 struct CopyingLeader {
     partition: Arc<Partition>,
     remote: Arc<Remote>,
@@ -112,7 +112,8 @@ impl Partition {
         }
     }
 
-    /// See [`Copier::mark`]. After a failure, the next leader has to find the corruption again.
+    /// Records whether the object at `offset` is corrupt: see [`Copier::mark`]. If this fails, the
+    /// next leader has to detect the corruption again.
     pub async fn mark_object(self: &Arc<Self>, offset: Offset, is_corrupt: bool) {
         let mut slot = self.copier.copier.lock().await;
         let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
@@ -122,7 +123,7 @@ impl Partition {
         }
     }
 
-    /// See [`Copier::replace_corrupt`].
+    /// Replaces a corrupt object with its repaired version: see [`Copier::replace_corrupt`].
     pub async fn replace_object(self: &Arc<Self>, repair: &ObjectRepair) -> Result<(), CopyError> {
         let mut slot = self.copier.copier.lock().await;
         let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
@@ -139,7 +140,7 @@ impl Partition {
     /// A leader's remote log and upload lag, for metrics. Sends no request to object storage.
     pub(in crate::partition) fn measure_remote(&self, state: &ReplicaState) -> Option<RemoteMeasures> {
         let log = state.remote.log.as_deref().filter(|_| state.copying_epoch().is_some())?;
-        // A log that cannot be read has its own alert.
+        // A read error is ignored here, because a separate alert covers unreadable logs.
         let uncopied = state.uncopied().unwrap_or_default();
         let lag = self.settings.read().tiering.copy_lag.filter(|_| state.log.config().is_tiered);
         let due = lag.map_or(&[][..], |lag| lag.due(&uncopied, self.core.wall_time()));
@@ -192,7 +193,8 @@ impl CopyingLeader {
         blocking(locked).await.unwrap_or(Err(CopyError::Superseded))
     }
 
-    /// Like [`with_state`](Self::with_state), for the log of a replica that does not serve yet.
+    /// Like [`with_state`](Self::with_state), but fails unless the replica is still restoring its
+    /// log from object storage.
     async fn while_restoring(
         &self,
         work: impl FnOnce(&Arc<Partition>, &mut ReplicaState) -> Result<(), CopyError> + Send + 'static,
@@ -223,7 +225,8 @@ impl Leader for CopyingLeader {
     }
 
     fn unique_name(&self) -> String {
-        // The time is needed because both epochs repeat after the metadata was restored from a copy.
+        // The time keeps the name unique, because broker and leader epochs can repeat after the
+        // metadata is restored from a backup.
         let core = &self.partition.core;
         let time = self.now().0.unsigned_abs();
         let writer_id = self.remote.config.writer_id;
@@ -349,7 +352,8 @@ impl Leader for CopyingLeader {
     }
 }
 
-/// Reads as a `read_committed` consumer does, so that a slow disk does not hold the replica's lock.
+/// Reads the batches for one upload. Uses the `read_committed` fetch path, so that the replica's
+/// lock is not held while waiting for a slow disk.
 fn read_piece(
     partition: &Arc<Partition>,
     epoch: LeaderEpoch,

@@ -57,7 +57,7 @@ pub(super) struct RemoteState {
     log: Option<Arc<RemoteLog>>,
     /// Set while this replica is the leader in the metadata, but has to download its log first.
     is_restoring: bool,
-    /// No compaction begins while the copier replaces the backup.
+    /// Whether new compactions are paused because the copier is replacing the partition's backup.
     pub pauses_compaction: bool,
     /// Whether the copier has searched object storage for records that the metadata does not know of.
     has_searched: bool,
@@ -103,7 +103,8 @@ impl Remote {
         altered.map_or(self.config.lookup_timeout, |ms| Duration::from_millis(ms.unsigned_abs()))
     }
 
-    /// The copiers that are due, and the loads that the cache has space for. They run concurrently.
+    /// Returns a future for each copier that is due and each download that fits in the cache. The
+    /// caller runs them concurrently.
     pub fn take_work(self: &Arc<Self>, core: &Core) -> Vec<BoxFuture<'static, ()>> {
         let due = std::mem::take(&mut *self.due_copiers.lock());
         let mut work: Vec<BoxFuture<'static, ()>> = Vec::new();
@@ -201,7 +202,7 @@ impl Partition {
                 state.remote.waiters.push(sender);
                 changed
             };
-            // The sender is only ever dropped.
+            // Nothing is ever sent on this channel: dropping the sender is the notification.
             let _dropped = changed.await;
         }
     }
@@ -225,7 +226,8 @@ impl ReplicaState {
         self.tiered().map_or(local, |log| if log.start < log.end { log.start } else { log.start.max(local) })
     }
 
-    /// Whether an offset is in a gap between the remote and the local log that the copier may close.
+    /// Whether `offset` is in a gap between the remote and the local log, and the copier has not
+    /// yet searched object storage for the missing records.
     pub(super) fn awaits_recovery(&self, offset: Offset) -> bool {
         let is_in_gap = |log: &Arc<RemoteLog>| (log.next_offset()..self.log.log_start_offset()).contains(&offset);
         !self.remote.has_searched && self.tiered().is_some_and(is_in_gap)
@@ -254,8 +256,8 @@ impl ReplicaState {
     }
 }
 
-/// Runs work that may wait for a disk or take long. A simulation has no runtime, and runs the work inline.
-/// `None` if the broker is stopping.
+/// Runs `work` on a blocking thread, or inline in a simulation, which has no runtime. Returns its
+/// result, or `None` if the broker is stopping.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     match tokio::runtime::Handle::try_current() {
         Ok(runtime) => runtime.spawn_blocking(work).await.ok(),

@@ -19,14 +19,14 @@ use crate::partition::Partition;
 use crate::partition::listing::MAX_TIMESTAMP;
 use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
-/// How long a failed load takes at least, so that clients do not repeat it in a tight loop.
+/// The delay before a failed download is reported, so that clients do not retry in a tight loop.
 const FAILURE_PAUSE: Duration = Duration::from_millis(500);
 /// How often a lookup requests an object again, so that the queued download does not expire.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Partition {
-    /// Fills in records below `local_start`. If they are not in the cache, the result has none, and
-    /// the partition's readers are woken when they have been loaded.
+    /// Adds records below `local_start` to `fetched` from the object storage cache. On a cache
+    /// miss, returns no records, and wakes the partition's readers when the download has finished.
     pub(in crate::partition) fn fetch_remote(
         self: &Arc<Self>,
         log: &RemoteLog,
@@ -95,7 +95,7 @@ impl Partition {
             let wanted = if timestamp == MAX_TIMESTAMP { reader.largest_timestamp()? } else { timestamp };
             if wanted < least { Ok(None) } else { reader.find(wanted, local_start) }
         };
-        // The search keeps its few objects, so that the cache need not have them all at the same time.
+        // The search holds on to the objects that it has loaded, so that it progresses even if the cache evicts them.
         let mut objects = BTreeMap::new();
         loop {
             let log = Arc::clone(&log);
@@ -166,7 +166,7 @@ impl Partition {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
             self.on_load_error(&address, &error)
         });
-        // A simulation has no runtime.
+        // Simulations skip the pause, because they have no tokio runtime.
         if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {
             tokio::time::sleep(FAILURE_PAUSE).await;
         }

@@ -19,7 +19,7 @@ impl Partition {
         }
     }
 
-    /// Reports an object whose load has failed, except in an outage, and returns the reader's error.
+    /// Converts a failed download to the client's error, and schedules a repair if the object is corrupt.
     pub(super) fn on_load_error(&self, address: &Address, error: &BucketError) -> FetchError {
         let offset = self.state.lock().tiered().map(|log| address.first_offset(log));
         let Some(offset) = offset.filter(|_| error.is_corruption()) else { return FetchError::Bucket };
@@ -30,8 +30,8 @@ impl Partition {
         }
     }
 
-    /// Reads the first piece from an offset on, bypassing the cache, and reports it if it is corrupt. Only
-    /// the leader of a tiered log finds a piece.
+    /// Verifies the first data object at or after `offset`, bypassing the cache, and schedules a
+    /// repair if it is corrupt. Does nothing unless this replica leads a tiered log.
     ///
     /// # Errors
     /// The object storage is unavailable.
@@ -50,13 +50,14 @@ impl Partition {
         Ok(examined)
     }
 
-    /// The size of the pieces that [`examine_object`](Self::examine_object) reads.
+    /// Returns the total size of the objects that [`examine_object`](Self::examine_object) can verify.
     pub fn examined_bytes(&self) -> u64 {
         let state = self.state.lock();
         state.copying_epoch().and(state.tiered()).map_or(0, |log| log.bytes)
     }
 
-    /// The first batches that tiered storage or the backup has of these offsets.
+    /// Reads the first batches within `wanted` from tiered storage or the backup. Returns `None` if
+    /// there are none.
     ///
     /// # Errors
     /// The object storage is unavailable.

@@ -166,7 +166,7 @@ impl<'a> Comparison<'a> {
         self.remember((reader, writer.clone()), problems, accepted_before)
     }
 
-    /// Without an answer, the pair is marked as running.
+    /// Without a result, the pair is marked as running.
     fn recall(&mut self, reader: At, writer: &Writer) -> Compared<Option<Problems>> {
         self.budget.spend(1 + writer.nodes.len())?;
         if reader.id == ANY || writer.types == Types::NONE {

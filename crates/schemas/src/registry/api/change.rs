@@ -10,11 +10,11 @@ use crate::registry::record::Key;
 use crate::registry::settings::Mode;
 use crate::registry::{Object, Record, Subject, Version, object};
 
-/// How many of the schemas that refer to a version a refusal names.
+/// How many of the schemas that refer to a version a rejection names.
 const MAX_NAMED_IDS: usize = 20;
 
 impl<'a> Call<'a> {
-    /// The records are dropped if the reply is a refusal.
+    /// The records are dropped if the reply is a rejection.
     pub(super) fn change(&self, change: &Change, records: &mut Vec<Record>) -> Reply {
         let Self { registry, subject, .. } = self;
         if !matches!(change, Change::Register(..) | Change::SetMode { .. } | Change::DeleteMode) {

@@ -29,7 +29,7 @@ pub const EXTENDED_FIELDS_HEADER: &str = "confluent-accept-unknown-properties";
 pub const MAX_BODY_BYTES: usize = 2 * crate::MAX_SCHEMA_BYTES;
 
 /// Says whether the caller has a right on a subject, or with `None` on the registry as a whole.
-/// A subject without [`Right::Read`] is hidden: no answer names it or serves its schemas.
+/// A subject without [`Right::Read`] is hidden: no response names it or serves its schemas.
 pub type Allowed<'a> = &'a dyn Fn(Right, Option<&str>) -> bool;
 
 /// The records go into `_schemas` as one batch. The response is sent when they are committed.
@@ -61,7 +61,7 @@ impl Decision {
     }
 }
 
-/// Answers a request that only reads.
+/// Handles a request that only reads.
 pub fn respond(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Response {
     if request.writes() {
         return Response::error(500, 50001, "A request that writes must be decided by the leader");
@@ -92,7 +92,7 @@ struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// An alias gives no rights: the caller needs them on both names.
+    /// An alias grants no permissions: the caller needs them on both names.
     fn authorize(registry: &'a Registry, request: &Request, allowed: Allowed<'a>) -> Result<Self, Rejection> {
         let mut subject = request.subject.clone();
         if let Some((right, name)) = request.right() {

@@ -239,7 +239,7 @@ impl<'a> Call<'a> {
         }
     }
 
-    /// A hidden subject gets the same refusal as a missing one.
+    /// A hidden subject gets the same rejection as a missing one.
     fn target(&self, reference: &Reference) -> Result<&'a Version, Rejection> {
         let Reference { name, subject, version } = reference;
         let target = self.registry.version(&self.subject.resolve(subject), *version);

@@ -173,7 +173,7 @@ pub(super) enum TextFormat {
 
 impl Request {
     /// Adds the fields that older clients fail on: `guid`, the `schemaType` of Avro, and all but
-    /// the id in the answer to a registration.
+    /// the id in the response to a registration.
     pub fn with_extended_fields(self, extended: bool) -> Self {
         Self { extended, ..self }
     }
@@ -183,7 +183,7 @@ impl Request {
         matches!(self.operation, Operation::Change(_))
     }
 
-    /// Whether the state must first catch up with the leader. Other requests can be answered from
+    /// Whether the state must first catch up with the leader. Other requests can be served from
     /// any state, unless [the response](super::Response::needs_fresh_state) says otherwise.
     pub fn needs_fresh_state(&self) -> bool {
         match &self.operation {

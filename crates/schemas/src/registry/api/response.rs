@@ -10,7 +10,7 @@ use crate::registry::Subject;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Response {
     pub status: u16,
-    /// JSON, except that paths that end in `/schema` answer with the schema's own text.
+    /// JSON, except that paths that end in `/schema` respond with the schema's own text.
     pub body: String,
 }
 
@@ -21,7 +21,7 @@ impl Response {
         Self { status, body: json!({"error_code": error_code, "message": message}).to_string() }
     }
 
-    /// What the answer to a change says has been set, such as ` mode="READONLY"`. It has no text
+    /// What the response to a change says has been set, such as ` mode="READONLY"`. It has no text
     /// of a schema or a rule.
     pub fn summary(&self) -> String {
         let body: Value = serde_json::from_str(&self.body).unwrap_or_default();

@@ -15,7 +15,7 @@ type Routed = Result<(Subject, Operation), Rejection>;
 
 impl Request {
     /// `path` and `query` are as they stand in the URL, still encoded and without the `?`.
-    /// `cluster_id` is the answer to `/v1/metadata/id`. An error is final: it depends on no state.
+    /// `cluster_id` is the response to `/v1/metadata/id`. An error is final: it depends on no state.
     pub fn parse(method: &str, path: &str, query: &str, body: &[u8], cluster_id: &str) -> Result<Self, Response> {
         let segments = segments(path)?;
         let segments: Vec<_> = segments.iter().map(String::as_str).collect();

@@ -54,7 +54,7 @@ pub const ACCEPTED: &[(&str, &str)] = &[
     ),
 ];
 
-/// Texts that Java refuses too, and a part of our message.
+/// Texts that Java rejects too, and a part of our message.
 pub const REJECTED: &[(&str, &str)] = &[
     ("", "not valid JSON"),
     ("/* é */\n'int' x", "line 2 column 7"),

@@ -1,4 +1,4 @@
-//! Seeded tests on generated schemas and values, and on damaged ones.
+//! Seeded tests on generated schemas and values, and on corrupt ones.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;

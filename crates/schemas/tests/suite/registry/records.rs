@@ -39,9 +39,9 @@ fn keys_are_spelled_as_other_registries_spell_them() {
     assert_eq!(rig.written(0).join(" "), expected.split_whitespace().collect::<Vec<_>>().join(" "));
 }
 
-/// The file has the records that Karapace (commit 3bbc1f8) wrote for our requests, and its answers
-/// afterwards. Left out are answers in which it differs from Confluent's API: it still serves ids
-/// that were deleted permanently, lists no versions instead of refusing an unknown id, and omits
+/// The file has the records that Karapace (commit 3bbc1f8) wrote for our requests, and its responses
+/// afterwards. Left out are responses in which it differs from Confluent's API: it still serves ids
+/// that were deleted permanently, lists no versions instead of rejecting an unknown id, and omits
 /// the references of a schema that is looked up.
 #[test]
 fn a_topic_that_karapace_wrote_gives_karapaces_responses() {

@@ -1,4 +1,4 @@
-//! A registry with its log, and scripts of requests with the answers that they must get.
+//! A registry with its log, and scripts of requests with the responses that they must get.
 
 use std::collections::BTreeMap;
 

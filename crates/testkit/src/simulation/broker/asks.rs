@@ -44,7 +44,7 @@ struct ControllerAsk {
     /// Whether it may be sent again after its outcome became unknown.
     repeats: bool,
     connection: Option<ConnectionId>,
-    /// Whether it was sent, on this connection or an earlier one, and not answered.
+    /// Whether it was sent, on this connection or an earlier one, and has no response yet.
     sent: bool,
 }
 
@@ -164,7 +164,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Marks a request as not sent, after a controller has answered that it did nothing.
+    /// Marks a request as not sent, after a controller has responded that it did nothing.
     fn unsent(&mut self, id: u64) {
         if let Some(ask) = self.asks.open.get_mut(&id) {
             ask.sent = false;

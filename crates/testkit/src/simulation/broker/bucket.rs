@@ -33,7 +33,7 @@ impl BucketSettings {
             backup_interval: has_backups.then(|| env.millis(400, 1500)),
             delete_delay: Duration::from_millis(env.between(200, 2000)),
             uploads: env.between(1, 5) as usize,
-            // Manifests and indexes take 16 MiB, so the smaller cache has room for 16 blocks.
+            // Manifests and indexes take 16 MiB, so the smaller cache has space for 16 blocks.
             cache_bytes: if env.one_in(2) { 17 << 20 } else { 256 << 20 },
         }
     }
@@ -44,7 +44,7 @@ pub(super) struct BucketWork {
     running: Vec<BoxFuture<'static, ()>>,
     /// The last one is sent next.
     commits: Vec<RemoteLogCommit>,
-    /// Whether an answer of the controller, or the pause after it, is awaited.
+    /// Whether a response of the controller, or the pause after it, is awaited.
     is_waiting: bool,
     previous: Option<Request>,
 }

@@ -42,7 +42,7 @@ impl BrokerProcess {
         std::mem::take(&mut self.deletions.news)
     }
 
-    /// Handles DeleteRecords. Returns `None` if the answer has to wait for other replicas.
+    /// Handles DeleteRecords. Returns `None` if the response has to wait for other replicas.
     pub(super) fn delete_records(
         &mut self,
         connection: ConnectionId,

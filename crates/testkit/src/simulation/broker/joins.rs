@@ -44,7 +44,7 @@ struct Join {
     gives_up_at: MonotonicTime,
 }
 
-/// What to do once the coordinator has answered.
+/// What to do once the coordinator has responded.
 enum AfterJoin {
     /// Append the batch of this produce request.
     Produce(ConnectionId, u64),

@@ -20,7 +20,7 @@ const HEARTBEAT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
 const REGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 const ISR_TIMEOUT: Duration = Duration::from_millis(4000);
-/// The number of unanswered heartbeats at which a stream counts as stuck.
+/// The number of heartbeats without a response at which a stream counts as stuck.
 const MAX_PENDING: usize = 32;
 
 /// A broker's registration and session.

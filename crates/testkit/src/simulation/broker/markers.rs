@@ -28,7 +28,7 @@ pub(super) struct MarkerWrites {
 struct MarkerCall {
     call: PendingCall<Transactions>,
     asked: Markers,
-    /// The leaders that have not answered yet, with their partitions.
+    /// The leaders that have not responded yet, with their partitions.
     open: BTreeMap<BrokerId, Vec<Partition>>,
     outcomes: Vec<(Partition, ErrorCode)>,
 }
@@ -144,7 +144,7 @@ impl BrokerProcess {
         self.replicas.end_transaction(at, &marker).map_err(|error| error.error_code())
     }
 
-    /// Answers the requests whose markers are committed by now.
+    /// Responds to the requests whose markers are committed by now.
     pub(super) fn respond_to_markers(&mut self, env: &mut Environment) {
         let (now, me) = (self.now(), self.me());
         let mut written = Vec::new();
@@ -177,7 +177,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Records a leader's answer. `outcomes` is empty if the leader did not answer.
+    /// Records a leader's response. `outcomes` is empty if the leader did not respond.
     pub(super) fn markers_written(&mut self, id: u64, leader: BrokerId, outcomes: Vec<(Partition, ErrorCode)>) {
         let Some(call) = self.markers.calls.get_mut(&id) else { return };
         for partition in call.open.remove(&leader).unwrap_or_default() {
@@ -187,7 +187,7 @@ impl BrokerProcess {
         self.respond_to_marker_call(id);
     }
 
-    /// Gives the coordinator its answer once all leaders have answered.
+    /// Gives the coordinator its response once all leaders have responded.
     fn respond_to_marker_call(&mut self, id: u64) {
         if self.markers.calls.get(&id).is_some_and(|call| call.open.is_empty())
             && let Some(MarkerCall { call, asked, outcomes, .. }) = self.markers.calls.remove(&id)

@@ -222,7 +222,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Asks the controller to unregister a broker, as an administrator would. Ignores the answer.
+    /// Asks the controller to unregister a broker, as an administrator would. Ignores the response.
     pub fn unregister(&mut self, broker: BrokerId, env: &mut Environment) {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
         let (sender, caller) = (self.sender(), Caller::NODE);

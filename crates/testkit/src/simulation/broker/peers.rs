@@ -35,7 +35,7 @@ impl Peers {
 }
 
 impl BrokerProcess {
-    /// Asks another broker. The answer goes to `peer_answered`, `None` if there is none.
+    /// Asks another broker. The response goes to `peer_answered`, `None` if there is none.
     pub(super) fn ask_peer(
         &mut self,
         peer: BrokerId,

@@ -160,7 +160,7 @@ impl BrokerProcess {
         Ok(FetchedData { chunks: fetched.chunks.into_vec(), aborted: fetched.aborted.unwrap_or_default() })
     }
 
-    /// Appends a batch and answers, at once or when it is committed. `status` is that of its
+    /// Appends a batch and responds, immediately or when it is committed. `status` is that of its
     /// transaction.
     pub(super) fn produce_now(
         &mut self,
@@ -210,7 +210,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Appends a batch, unless an earlier one on this connection was refused and has not been
+    /// Appends a batch, unless an earlier one on this connection was rejected and has not been
     /// retried yet.
     fn append(
         &mut self,
@@ -263,7 +263,7 @@ impl BrokerProcess {
         });
     }
 
-    /// Passes the controller's answer to a forwarded request on to the client.
+    /// Passes the controller's response to a forwarded request on to the client.
     pub(super) fn forwarded(
         &mut self,
         connection: ConnectionId,

@@ -35,7 +35,7 @@ pub(super) struct ShareStates {
     timers: CoordinatorTimers,
 }
 
-/// Where the answer goes.
+/// Where the response goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ShareStateCaller {
     /// A leader on another broker.
@@ -85,7 +85,7 @@ impl BrokerProcess {
     }
 
     /// Sends a request to its share coordinator, on this broker or another. Returns the id with
-    /// which the answer reaches `share_state_told`.
+    /// which the response reaches `share_state_told`.
     pub(super) fn ask_share_state(&mut self, request: Request, env: &mut Environment) -> u64 {
         let id = env.next_number();
         self.share_states.asks.insert(id, ShareStateAsk { request, gives_up_at: self.now() + WAIT_TIMEOUT });

@@ -31,14 +31,14 @@ pub(super) struct TransactionCoordinator {
     questions: Vec<(TransactionCaller, PendingRequest<Transactions>)>,
     /// Requests that wait for proof that this broker still leads.
     unproven: Vec<(TransactionCaller, RequestContext, Request, ProofOfLeadership)>,
-    /// Answers that are sent next.
+    /// Responses that are sent next.
     responded: Vec<(TransactionCaller, Reply)>,
     /// Calls that wait for an unused producer id.
     producer_ids: BTreeMap<u64, PendingCall<Transactions>>,
     timers: CoordinatorTimers,
 }
 
-/// Where the answer goes.
+/// Where the response goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TransactionCaller {
     /// A client or another broker.

@@ -34,7 +34,7 @@ pub(super) enum ConnectionOutcome {
         correlation: u64,
         response: ClientResponse,
     },
-    /// These requests will not be answered.
+    /// These requests will get no response.
     Lost(Vec<u64>),
 }
 
@@ -135,7 +135,7 @@ impl ClientConnections {
     }
 
     /// Takes new metadata, but keeps leaders of newer epochs, as librdkafka and Java do (KIP-320).
-    /// A lagging broker may still name an old leader, which would answer that the client's offset
+    /// A lagging broker may still name an old leader, which would respond that the client's offset
     /// is out of range.
     fn take_view(&mut self, mut view: ClusterView) {
         for (_, topic_id, partitions) in &mut view.topics {

@@ -42,7 +42,7 @@ pub(crate) enum Client {
 pub(crate) struct ClientContext<'a> {
     pub env: &'a mut Environment,
     pub history: &'a mut RunHistory,
-    /// For checks at the moment when an answer arrives.
+    /// For checks at the moment when a response arrives.
     pub observer: &'a Observer,
     /// Whether the faults are over. Clients then start no new work.
     pub faults_over: bool,

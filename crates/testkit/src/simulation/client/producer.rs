@@ -100,7 +100,7 @@ impl Producer {
         is_known && self.setup.acks != Acks::None && !self.can_never_complete(observer)
     }
 
-    /// Whether every batch is answered, or can never be.
+    /// Whether every batch has a response, or can never get one.
     pub fn is_done(&self, observer: &Observer) -> bool {
         self.queue.is_empty() || self.can_never_complete(observer)
     }
@@ -172,7 +172,7 @@ impl Producer {
     }
 
     /// Gives up expired batches, and with them all others that were sent, whose outcome is then
-    /// unknown. Once the faults are over nothing expires, because every batch has to be answered.
+    /// unknown. Once the faults are over nothing expires, because every batch must get a response.
     fn expire(&mut self, context: &mut ClientContext<'_>) {
         let now = context.env.now();
         if context.faults_over && !self.can_never_complete(context.observer) {

@@ -18,7 +18,7 @@ use super::Environment;
 use super::event::Event;
 use super::time::NodeClock;
 
-/// How long a broker waits for a bucket that does not answer.
+/// How long a broker waits for a bucket that does not respond.
 const DEADLINE: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ pub(crate) enum BucketHealth {
     Slow,
     /// A third of the requests fail.
     Failing,
-    /// No request is answered.
+    /// No request gets a response.
     Down,
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct BucketRequest {
     pub is_late: bool,
 }
 
-/// The process that waits for an answer.
+/// The process that waits for a response.
 #[derive(Debug)]
 pub(crate) struct BucketCaller {
     pub node: i32,
@@ -144,7 +144,7 @@ impl SimBucket {
 }
 
 impl Environment {
-    /// The time that a request or an answer takes.
+    /// The time that a request or a response takes.
     pub fn bucket_latency(&mut self) -> Duration {
         if self.bucket.health == BucketHealth::Slow { self.millis(10, 700) } else { self.millis(0, 6) }
     }

@@ -6,7 +6,7 @@ use super::event::{Endpoint, Frame};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Traffic {
     All,
-    /// Heartbeats and their answers.
+    /// Heartbeats and their responses.
     Heartbeats,
     /// Updates of the metadata.
     Metadata,

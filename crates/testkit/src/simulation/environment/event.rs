@@ -83,7 +83,7 @@ pub(crate) enum Event {
 #[allow(clippy::large_enum_variant, reason = "only a simulation holds these values")]
 pub(crate) enum EndEvent {
     Connected,
-    /// The dial failed. The flag tells a refusal by the target from a timeout.
+    /// The dial failed. The flag distinguishes "connection refused" from a timeout.
     NotConnected {
         rejected: bool,
     },
@@ -132,13 +132,13 @@ pub(crate) enum NodeTimer {
     LoadShareStates,
     /// A deadline of the share coordinator.
     ShareStates,
-    /// Another broker did not answer in time.
+    /// Another broker did not respond in time.
     PeerGivenUp(ConnectionId),
     /// Retries a request to verify or add a transaction's partition.
     JoinAgain(u64),
-    /// The bucket has answered a request.
+    /// The bucket has responded to a request.
     BucketResponded,
-    /// The pause after a refused change of remote logs is over.
+    /// The pause after a rejected change of remote logs is over.
     CommitAgain,
 }
 
@@ -153,7 +153,7 @@ impl NodeTimer {
 pub(crate) enum ClientTimer {
     /// The client takes its next step.
     Work,
-    /// A request times out, unless it has been answered.
+    /// A request times out, unless it has received a response.
     GivenUp(ConnectionId, u64),
 }
 

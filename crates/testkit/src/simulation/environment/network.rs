@@ -9,7 +9,7 @@ use crate::simulation::raft::RaftMessage;
 
 /// The port of broker 0. Broker n has this port plus n.
 pub(crate) const FIRST_PORT: u16 = 9000;
-/// How long a dial that nobody answers is waited for.
+/// The timeout for a dial that gets no response.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a peer may be silent before its connections break.
 const KEEP_ALIVE: Duration = Duration::from_millis(1200);
@@ -27,7 +27,7 @@ pub(crate) struct Network {
     pub listening: BTreeMap<Endpoint, u64>,
     /// Machines without power. A dial to them times out instead of being refused.
     pub powered_off: BTreeSet<i32>,
-    /// Machines whose process is paused. The kernel accepts connections, but nothing answers.
+    /// Machines whose process is paused. The kernel accepts connections, but nothing responds.
     pub paused: BTreeSet<i32>,
     connections: BTreeMap<ConnectionId, Connection>,
     /// One in this many datagrams is lost; 0 for none.

@@ -79,7 +79,7 @@ impl GroupHistory {
         self.newest.get(&(group.clone(), partition)).copied()
     }
 
-    /// Checks the answer to an OffsetFetch, which is -1 for no offset. It must not be older than
+    /// Checks the response to an OffsetFetch, which is -1 for no offset. It must not be older than
     /// `before`, the newest commit that any client had seen when the request was sent.
     pub fn fetched(
         &mut self,

@@ -47,7 +47,7 @@ struct RecordStatus {
     deliveries: i16,
     /// The newest leader epoch in which it was delivered.
     delivered_in: Option<LeaderEpoch>,
-    /// Whether a member has accepted or rejected it, perhaps without getting an answer.
+    /// Whether a member has accepted or rejected it, perhaps without getting a response.
     is_decided: bool,
     /// The epoch of the first leader that told a member that the record is finished.
     finished_in: Option<LeaderEpoch>,
@@ -130,7 +130,7 @@ impl ShareHistory {
     }
 
     /// Marks a record as finished. Later leaders must not deliver it. Earlier ones may for a while,
-    /// but their members' acknowledgements are refused.
+    /// but their members' acknowledgements are rejected.
     fn finished(&mut self, by: &ShareLeader, offset: Offset) -> Checked {
         let status = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
         status.finished_in = Some(status.finished_in.map_or(by.epoch, |epoch| epoch.min(by.epoch)));

@@ -15,7 +15,7 @@ pub(crate) enum TransactionOutcome {
     Committed,
     /// The client never asked to commit it.
     Aborted,
-    /// A commit was asked for, and never answered.
+    /// A commit was requested, and never got a response.
     Unknown,
 }
 

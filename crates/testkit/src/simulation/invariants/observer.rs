@@ -403,7 +403,7 @@ impl Observer {
         }
     }
 
-    /// Checks a leader's answer that records are deleted on all live replicas.
+    /// Checks a leader's response that records are deleted on all live replicas.
     pub fn deletion_done(&mut self, news: &DeletionEvent) -> Checked {
         let DeletionEvent::Done { at, low_watermark, live } = news else { return Ok(()) };
         if self.tiering(*at) == Tiering::Always {

@@ -16,10 +16,10 @@ use super::state::HardState;
 use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
-/// Votes are refused for this long after the last message from the leader, like openraft's lease.
+/// Votes are rejected for this long after the last message from the leader, like openraft's lease.
 const MIN_ELECTION_MS: u64 = 250;
 const MAX_ELECTION_MS: u64 = 400;
-/// A leader that no majority has answered for this long reports that it no longer leads.
+/// A leader without responses from a majority for this long reports that it no longer leads.
 const QUORUM_SILENCE: Duration = Duration::from_millis(800);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(2000);
 const ENTRIES_AT_ONCE: usize = 20;

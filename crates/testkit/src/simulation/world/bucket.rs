@@ -50,7 +50,7 @@ impl World {
             }
             BucketEvent::Reply(caller, response) => {
                 let listed = response.as_ref().map(|response| response.keys.clone()).unwrap_or_default();
-                // Nothing receives the answer if the process has ended.
+                // Nothing receives the response if the process has ended.
                 if caller.reply.send(response).is_ok() && !listed.is_empty() {
                     self.observer.bucket_listed(caller.node, &listed);
                 }

@@ -48,7 +48,7 @@ async fn join(membership: &Membership, coordinator: &Connection) -> Result<Membe
         protocols: vec![JoinGroupRequestProtocol { name: "in-turn".into(), metadata: blob(&subscription)? }],
         reason: None,
     };
-    // The answer comes when all members have joined, or their time is up.
+    // The response comes when all members have joined, or their time is up.
     let max_wait = SESSION + WAIT_TIMEOUT;
     let mut joined = exchange_within(coordinator, &request, JOIN_GROUP_VERSION, max_wait).await?;
     if ErrorCode::from_code(joined.error_code) == ErrorCode::MemberIdRequired {

@@ -23,7 +23,7 @@ pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<
     let response = exchange(coordinator, &request, VERSION).await?;
     check(response.error_code)?;
     let mut next = Membership { epoch: response.member_epoch, ..membership.clone() };
-    // Without an assignment in the answer, the old one stays.
+    // Without an assignment in the response, the old one stays.
     if let Some(assignment) = response.assignment {
         next.partitions.clear();
         for topic in assignment.topic_partitions {

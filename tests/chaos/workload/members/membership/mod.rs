@@ -16,7 +16,7 @@ use crate::chaos::workload::hazards::SESSION;
 
 /// More than there are members, so that some members have two.
 pub const PARTITIONS: i32 = 24;
-/// How long a member waits for an answer.
+/// How long a member waits for a response.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The kinds of members that own partitions. The first two can be in one group.
@@ -86,7 +86,7 @@ pub fn is_lost(error: &ClientError) -> bool {
     )
 }
 
-/// Sends a request and waits a few seconds for its answer.
+/// Sends a request and waits a few seconds for its response.
 ///
 /// # Errors
 /// [`ClientError::TimedOut`] if there is none. The request may still be carried out, even after

@@ -31,7 +31,7 @@ pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<
     let response = exchange(coordinator, &request, VERSION).await?;
     check(response.error_code)?;
     let mut next = Membership { epoch: response.member_epoch, ..membership.clone() };
-    // Without tasks in the answer, the old ones stay.
+    // Without tasks in the response, the old ones stay.
     if let Some(tasks) = response.active_tasks {
         next.partitions = tasks.into_iter().flat_map(|tasks| tasks.partitions).collect();
     }

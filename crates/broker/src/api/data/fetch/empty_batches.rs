@@ -1,6 +1,6 @@
-//! Omits the batches that compaction has emptied. Logs keep their headers for producers and for
-//! recovery, but consumers do not need them: kafka-go panics at two in a row, and does not get past
-//! a response that has nothing else.
+//! Omits batches that compaction has emptied from fetch responses. The log keeps their headers for producer state and
+//! recovery, but consumers do not need them. kafka-go panics on two consecutive empty batches, and gets stuck on a
+//! response that has only empty batches.
 
 use bytes::Bytes;
 use raftsman_records::{BatchHeader, Chunks};
@@ -31,7 +31,7 @@ pub(super) async fn fetch_records(
     }
 }
 
-/// Appends the result of a later [`fetch_records`], so that an empty batch stays only if it is alone.
+/// Appends the result of a later [`fetch_records`] to `chunks`. An empty batch is kept only if there is no other batch.
 pub(super) fn append_records(chunks: &mut Chunks, more: Chunks) {
     let has_records = |chunks: &Chunks| {
         chunks.first().is_some_and(|chunk| BatchHeader::parse(chunk).is_ok_and(|header| header.record_count > 0))

@@ -26,7 +26,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<HandlerResponse<FetchResponse>, CloseReason> {
     if request.replica_id >= 0 || request.replica_state.replica_id >= 0 {
-        // Followers replicate over gRPC. Nobody may read past the high watermark here.
+        // Replica fetches are rejected: followers replicate over gRPC, and Fetch never reads past the high watermark.
         return Ok(HandlerResponse::from(match ctx.is_authorized(Operation::ClusterAction, Resource::Cluster) {
             true => FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() },
             false => response::reject_all(request.topics, ErrorCode::TopicAuthorizationFailed),
@@ -67,14 +67,14 @@ pub async fn handle(
     Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, version).into() })
 }
 
-/// A response without partitions tells clients that the fetch was throttled (KIP-219). The partitions that it leaves
-/// out stay due in the session.
+/// Builds the response to a throttled fetch, which has no partitions (KIP-219). The session's next request reads the
+/// omitted partitions.
 fn throttled(fetch: Fetch<'_>, throttle: Duration) -> HandlerResponse<FetchResponse> {
     let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
     HandlerResponse { response: Some(FetchResponse { session_id, ..Default::default() }), throttle, memory: None }
 }
 
-/// Converts what was read for a consumer that does not know format v2, within the same limits.
+/// Down-converts the fetched records for a consumer that predates format v2, within the request's size limits.
 async fn convert(
     ctx: &Context,
     partitions: &Partitions,

@@ -1,11 +1,11 @@
-//! Reading from followers in the client's own rack (KIP-392), which saves money between data centres.
+//! Lets consumers fetch from a follower in their own rack (KIP-392), which reduces the cost of cross-zone traffic.
 
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use crate::api::Context;
 
-/// The follower that a consumer in this rack should read from. `None` if the leader is in that rack, or if
-/// `replica.selector.class` does not ask for it.
+/// Returns the preferred read replica for a consumer in `rack`, if there is one. Returns `None` if the leader is in
+/// that rack, or if `replica.selector.class` does not enable rack-aware selection.
 pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset, rack: &str) -> Option<BrokerId> {
     let config = &ctx.state.config;
     if rack.is_empty() || !config.reads_from_nearest || config.rack.as_deref() == Some(rack) {

@@ -43,7 +43,7 @@ pub(super) struct FetchParameters<'a> {
 }
 
 impl<'a> FetchParameters<'a> {
-    /// `space` is the number of bytes that the client's quota has left.
+    /// Extracts the parameters from a request. `space` is the number of bytes that the client's quota has left.
     pub fn new(
         ctx: &Context,
         request: &FetchRequest,
@@ -71,18 +71,18 @@ pub(super) struct PartitionRead {
     pub result: Result<Fetched, ErrorCode>,
     /// The preferred read replica (KIP-392).
     pub nearest: Option<BrokerId>,
-    /// Whether the next batch exceeds the client's limits, so that reading it again would be in vain.
+    /// Whether the next batch exceeds the client's size limits, so that this fetch need not read the partition again.
     is_full: bool,
 }
 
 pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 
-/// The result of reading all due partitions once.
+/// The result of one pass over the partitions that may have new data.
 #[derive(Default)]
 struct Pass {
     /// The bytes of all records in the response, including those of earlier passes.
     bytes: usize,
-    /// Whether a partition has an error, a diverging epoch or a preferred read replica, which is sent immediately.
+    /// Whether to respond immediately, because a partition has an error, a diverging epoch or a preferred read replica.
     is_urgent: bool,
     has_remote_records: bool,
     /// Whether records are still being loaded from object storage.
@@ -91,8 +91,8 @@ struct Pass {
     lacks_memory: bool,
 }
 
-/// Reads the due partitions until there is enough for a response or the deadline has passed. With `is_kept`, unchanged
-/// partitions are not due in the session's next request.
+/// Reads the partitions that may have new data, until there is enough for a response or the deadline passes. `is_kept`
+/// means that the session outlives this request, so its next request can skip unchanged partitions.
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
@@ -100,7 +100,8 @@ pub(super) async fn read(
     is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
-    // Without a session, the first pass watches no partitions: each watch has a cost, and most requests never wait.
+    // Without a session, the first pass does not subscribe to partition changes, because subscribing has a cost and
+    // most requests never wait.
     let mut reader =
         Reader { ctx, params, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
     loop {
@@ -127,7 +128,7 @@ pub(super) async fn read(
             reader.watches = true;
             continue;
         }
-        // After the deadline the next pass is the last one.
+        // If this wait reaches the deadline, the loop reads once more and then responds.
         let until = if pass.bytes > 0 { params.deadline.min(now + MEMORY_CHECK) } else { params.deadline };
         let _ = tokio::time::timeout_at(until, session.waiter.woken()).await;
     }
@@ -144,8 +145,8 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Reads each due partition once, within the limits. Partitions that are watched and have nothing more to read are
-    /// not due any more. An incremental fetch stops reading when its response is full.
+    /// Reads each partition that is due (may have new data) once, within the size limits. A watched partition that has
+    /// nothing more to read is skipped until it changes. An incremental fetch stops when its response is full.
     async fn read_due(&mut self, session: &mut Session) {
         let Reader { ctx, params, .. } = *self;
         self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
@@ -265,7 +266,7 @@ impl Reader<'_> {
         let has_more = fetched.diverging.is_none()
             && !fetched.is_pending
             && fetched.next_offset < fetched.end_for(params.isolation);
-        // A read that would take a batch of any size and finds none has reached a gap in the log.
+        // If an `at_least_one` read returns nothing, the cause is a gap in the log rather than a size limit.
         let is_limited = has_more && !(fits && read.at_least_one && fetched.chunks.is_empty());
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
         self.pass.lacks_memory |= is_limited && lacks_memory;
@@ -274,7 +275,7 @@ impl Reader<'_> {
     }
 }
 
-/// `max.partition.fetch.bytes`.
+/// Returns the client's `max.partition.fetch.bytes` for this partition.
 fn limit_of(partition: &FetchPartition) -> usize {
     partition.partition_max_bytes.max(0) as usize
 }
@@ -284,7 +285,7 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
     append_records(&mut earlier.chunks, std::mem::take(&mut more.chunks));
     more.chunks = earlier.chunks;
     if let (Some(mut known), Some(aborted)) = (earlier.aborted, &mut more.aborted) {
-        // Both reads report a transaction that spans them.
+        // Remove duplicates: an aborted transaction that spans both reads is reported by each of them.
         aborted.retain(|it| it.first_offset >= earlier.next_offset || !known.contains(it));
         known.append(aborted);
         *aborted = known;
@@ -293,12 +294,12 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
     more.is_pending = false;
 }
 
-/// Whether the client has everything that it may read now.
+/// Whether the fetch offset has reached the end of the records visible at this isolation level, without divergence.
 fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation) -> bool {
     fetched.diverging.is_none() && partition.fetch_offset >= fetched.end_for(isolation)
 }
 
-/// Finds a partition that the client may read.
+/// Resolves a requested partition, and checks that the client is authorized to read it.
 fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPartition, ErrorCode> {
     let image = ctx.state.metadata.load();
     let (name, found): (&str, _) = match topic {

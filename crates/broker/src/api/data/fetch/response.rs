@@ -69,7 +69,7 @@ fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
         high_watermark: -1,
         last_stable_offset: -1,
         log_start_offset: -1,
-        // Some clients take a missing record set for a malformed response.
+        // The record set is empty rather than null, because some clients treat null as a malformed response.
         records: Some(Records::default()),
         ..Default::default()
     }

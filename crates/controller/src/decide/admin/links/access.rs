@@ -20,8 +20,8 @@ use crate::decide::admin::{acls, alter_client_quotas};
 /// The ID of a copied ACL starts with this many bytes of its link's ID. A link deletes only such ACLs.
 const OWNER_BYTES: usize = 8;
 
-/// The topics that a link has made writable, and their users. These applications run in this cluster, so
-/// fencing them or cleaning up in the source must not lock them out.
+/// The topics that a link has made writable, and the principals that use them. Those applications now run in this
+/// cluster, so revoking their access in the source cluster must not lock them out here.
 struct MovedApplications<'a> {
     topics: BTreeSet<Arc<str>>,
     principals: BTreeSet<&'a str>,
@@ -145,7 +145,8 @@ impl LinkChange<'_> {
                 "Some ACL changes in the source are not copied, because they affect users of a promoted topic.";
             self.note(NoteKind::Acl, &principal, message.to_owned());
         }
-        // Restrictions come first, in case the changes need several entries.
+        // Apply the changes that restrict access first, so that access is never too broad if the changes span several
+        // log entries.
         for created in [Permission::Deny, Permission::Allow] {
             for acl in wanted.iter().filter(|acl| acl.permission == created && !present.contains(acl)) {
                 let mut id = acls::new_id(self.draft.image(), rng);

@@ -10,7 +10,7 @@ use crate::decide::admin::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, rejection};
 use crate::decide::partitions::assignment::MAX_PARTITIONS_PER_REQUEST;
 
-/// Keeps a response within the size of a message between nodes.
+/// The maximum number of notes in a response, so that the response fits into a message between nodes.
 const MAX_NOTES: usize = 10_000;
 
 pub(super) fn invalid(message: impl Into<String>) -> RequestError {
@@ -35,7 +35,8 @@ impl<'a> LinkChange<'a> {
         LinkChange { call, draft, name: name.into(), link, partition_budget: MAX_PARTITIONS_PER_REQUEST, response }
     }
 
-    /// The next link or mirror epoch. Epochs are at least the metadata version, so a reused name never repeats one.
+    /// Returns the next link or mirror epoch. An epoch is at least the metadata version, so a link or topic that is
+    /// recreated under the same name never repeats an epoch.
     pub fn epoch_after(&self, epoch: i64) -> i64 {
         (epoch + 1).max(self.draft.next_version() as i64)
     }

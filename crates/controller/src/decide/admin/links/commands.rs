@@ -16,11 +16,11 @@ use crate::decide::context::{RequestError, rejection};
 
 const MAX_LINKS: usize = 100;
 
-/// Enough for a bundle of CA certificates in PEM format.
+/// The maximum size of a link's settings. It is large enough for a bundle of CA certificates in PEM format.
 const MAX_SETTINGS_BYTES: usize = 1 << 20;
 
-/// The link that `create` asks for. All settings are replaced together, so that stored credentials
-/// are never sent to another address.
+/// Builds the link that a `create` command describes. An existing link's settings are all replaced together, so that
+/// its stored credentials are never sent to a different address.
 pub(super) fn configure(
     call: &Call<'_>,
     request: &AlterLinkRequest,
@@ -143,7 +143,7 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    /// Lets the link copy a topic again that was deleted after it became writable. Returns whether
+    /// Lets the link resume copying a former mirror topic that was made writable and then deleted. Returns whether
     /// `topic` is such a topic.
     fn forget_deleted(&mut self, topic: &str) -> Result<bool, RequestError> {
         let image = self.call.context.image;
@@ -187,8 +187,8 @@ impl LinkChange<'_> {
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
             (LinkAction::Resume, _) if !before.state.is_writable() => {
-                // `describe` shows a failure before it is stored, so `--force` on a named topic needs
-                // no stored failure.
+                // For an explicitly named topic, `--force` accepts gaps even if no failure is stored yet, because
+                // `describe` can show a failure before it is stored.
                 let is_gap =
                     |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
                 mirror.accepts_gaps = request.force

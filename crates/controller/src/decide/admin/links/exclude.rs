@@ -1,4 +1,5 @@
-//! `exclude` adds names to a link's exclusions, which is how an operator accepts a problem.
+//! The `exclude` command, which adds names to a link's exclusions. An operator uses it to accept that a topic or group
+//! is not copied.
 
 use raftsman_metadata::{NamePattern, Operation, features};
 use raftsman_protocol::Str;
@@ -8,7 +9,7 @@ use super::change::{LinkChange, invalid};
 use super::commands::authorize;
 use crate::decide::context::RequestError;
 
-/// The longest string of Kafka's protocol, in which DescribeLinks returns the pattern.
+/// The maximum length of a pattern. DescribeLinks returns the pattern as a Kafka protocol string, which has this limit.
 const MAX_PATTERN_BYTES: usize = i16::MAX as usize;
 
 impl LinkChange<'_> {

@@ -6,7 +6,8 @@ use raftsman_protocol::messages::alter_link::GrownTopic;
 
 use super::change::LinkChange;
 
-/// Bounds the size of the link's record. Further topics are reported only while they exist in the source.
+/// The maximum number of grown source topics that are stored, which bounds the size of the link's record. Further
+/// topics are reported only while they exist in the source.
 const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {

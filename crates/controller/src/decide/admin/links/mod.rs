@@ -1,5 +1,5 @@
-//! Decides AlterLink: the `commands` of users, and what the link coordinator reports about the
-//! source's `topics`, its ACLs and quotas (`access`), and the `progress` of mirror topics.
+//! Handles AlterLink. `commands` handles requests from users. The link coordinator's reports are handled by `topics`
+//! (the source's topics), `access` (its ACLs and quotas) and `progress` (the state of mirror topics).
 
 mod access;
 mod change;

@@ -55,7 +55,7 @@ impl LinkChange<'_> {
         let reached = ends.iter().enumerate().map(end).collect();
         for (offsets, end) in mirror.offsets.iter_mut().zip(ends) {
             match mirror.state {
-                // A repeated rewind may find a log that is already truncated.
+                // Keep the highest log end, because a repeated rewind may find the log already truncated.
                 LinkState::Stopping => offsets.old_end = offsets.old_end.max(end.end_offset),
                 LinkState::Truncating => offsets.new_end = end.end_offset,
                 _ => {}

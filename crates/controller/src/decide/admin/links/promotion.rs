@@ -15,7 +15,8 @@ use super::progress::are_of_current_leaders;
 pub(super) type Chosen<'a> = [(&'a Arc<TopicImage>, &'a Arc<Mirror>)];
 
 impl<'a> LinkChange<'a> {
-    /// Applies the link coordinator's updates, except for promotions that one of their topics cannot complete.
+    /// Applies the link coordinator's updates. If any topic of a promotion cannot be promoted, none of that promotion's
+    /// topics are.
     pub fn apply_updates(&mut self, sync: &LinkSync, rng: &mut impl Rng) {
         let (promoting, others): (Vec<_>, Vec<_>) =
             sync.updates.iter().partition(|update| update.state == LinkState::Promoted.code());
@@ -35,7 +36,8 @@ impl<'a> LinkChange<'a> {
 
     fn incomplete_promotions(&self, updates: &[&MirrorUpdate]) -> BTreeSet<i64> {
         let image = self.draft.image();
-        // A link coordinator of release 0.2 promotes `_schemas` in a later request.
+        // Do not enforce atomic promotions at older feature levels, because a link coordinator of release 0.2 promotes
+        // `_schemas` in a separate, later request.
         if !features::has_link_accounts(image) {
             return BTreeSet::new();
         }
@@ -74,7 +76,8 @@ impl<'a> LinkChange<'a> {
         promotion
     }
 
-    /// Cancels the promotion of the topics that share one with the chosen topics, and returns their names.
+    /// Cancels the promotion of every other topic that is being promoted together with a chosen topic. Returns the
+    /// names of those topics.
     pub fn cancel_promotions(&mut self, chosen: &Chosen<'_>) -> Vec<Str> {
         let mut names = Vec::new();
         for (topic, mirror) in self.companions(chosen).into_iter().filter(|(_, it)| it.state.is_promoting()) {

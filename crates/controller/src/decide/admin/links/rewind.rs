@@ -21,7 +21,7 @@ struct Fork {
     ends: Vec<Offset>,
     /// See [`Mirror::complete_at`].
     complete_at: WallTime,
-    /// Whether this cluster took over in a promotion, which is usually meant to last.
+    /// Whether the topic became writable in this cluster through a promotion, which is usually meant to be permanent.
     is_promoted_here: bool,
 }
 
@@ -110,7 +110,8 @@ impl LinkChange<'_> {
 
     fn fork(&self, topic: &TopicImage, mirror: Option<&Mirror>, source: &SourceTopic) -> Option<Fork> {
         let id = TopicId(source.topic_id);
-        // Without topic IDs, only the same link is known to have copied the same topic.
+        // Check that the mirror was copied from this source topic. If a different link made the copy, only an equal,
+        // nonzero topic ID proves that.
         let is_copy = |it: &&Mirror| match it.link_id == self.link.id {
             true => it.has_source(id),
             false => it.source_topic_id == id && id != TopicId::ZERO,
@@ -120,8 +121,8 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        // If this copy was already rewound to the source's promotion or failover, the local fork is the
-        // newer one, even if its ends are lower.
+        // If this topic was already rewound to the source's promotion or failover, then this cluster's divergence point
+        // is the newer one, even if its end offsets are lower.
         let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
         let is_superseded =
             here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);
@@ -198,7 +199,8 @@ fn offsets(
 ) -> MirrorOffsets {
     let log = &source.logs[index];
     let before = before.map(|it| (it.state, it.offsets_of(index as i32)));
-    // A source that has lost records may have diverged anywhere.
+    // A source log that ends before the divergence point has lost records and may differ anywhere, so assume that no
+    // records are common.
     let common_end = fork.ends.get(index).copied().filter(|end| *end <= log.end).unwrap_or(0);
     let start = before.map_or(0, |(_, it)| it.start.min(common_end));
     MirrorOffsets {

@@ -68,8 +68,9 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    /// This link's copy of the topic, if it was deleted after it became writable. `None` if the source topic was
-    /// recreated since, unless copying it would hide that records of the old topic are missing.
+    /// Returns the entry for this link's mirror of `source`, if the mirror was made writable and then deleted. If the
+    /// source topic has been recreated since, returns `None` so that the new topic is copied, unless that would hide
+    /// that records of the old topic are missing.
     pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
         let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
         let has_grown = self.link.grown_topics.contains_key(&*source.name);
@@ -105,7 +106,7 @@ impl LinkChange<'_> {
         {
             return self.note(NoteKind::Topic, &source.name, message);
         }
-        // With `needed_from`, the partition leaders check that they still have the older records.
+        // Set `needed_from`, so that each partition leader checks that its log still has the older records.
         if features::has_link_accounts(self.draft.image()) {
             offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
             let compacts_more = self.compacts_more(topic, source);

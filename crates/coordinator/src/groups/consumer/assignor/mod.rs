@@ -34,8 +34,8 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Assignor {
-    /// Gives every partition of the topics (`counts`) to a member that subscribes to it. The result has the order of
-    /// the members.
+    /// Assigns every partition to a member that subscribes to its topic. `counts` holds each topic's partition count.
+    /// The result has one entry per member, in the order of `members`.
     pub(super) fn assign(
         self,
         members: &[Candidate<'_>],
@@ -49,7 +49,7 @@ impl Assignor {
     }
 }
 
-/// The positions of the members that subscribe to each topic.
+/// Returns, for each topic, the indexes in `members` of its subscribers.
 fn subscribers(members: &[Candidate<'_>]) -> BTreeMap<Uuid, Vec<usize>> {
     let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
     for (position, member) in members.iter().enumerate() {

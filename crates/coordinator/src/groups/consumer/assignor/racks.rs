@@ -1,6 +1,6 @@
-//! Rack awareness: assigns partitions to members in a rack that has one of their replicas
-//! (KIP-881), so that they can be read without traffic between racks. Only members with the same
-//! subscription trade, and shares stay as equal as they are.
+//! Rack awareness: assigns partitions to members in a rack that has one of their replicas (KIP-881), so that they can
+//! be read without traffic between racks. Partitions move only between members with the same subscription, and the
+//! assignment stays balanced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::{Candidate, PartitionId};
 /// The racks with a replica of each partition. Empty if no member names its rack.
 pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
-/// A partition that a member could trade. Partitions that change owner anyway sort first.
+/// A partition that could move from `member` to another member. Partitions that change owner anyway sort first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
@@ -19,11 +19,11 @@ struct Offer {
     member: usize,
 }
 
-/// Offers by their member's rack and by the racks of their replicas.
+/// The movable partitions, grouped by their owner's rack and then by the racks of their replicas.
 type Offers<'a> = BTreeMap<&'a str, BTreeMap<&'a BTreeSet<&'a str>, BTreeSet<Offer>>>;
 
-/// Trades partitions in `given` so that more are in their members' racks. Each step increases that
-/// number, so the loop ends.
+/// Moves partitions between members in the assignment `given`, so that more partitions have a replica in their owner's
+/// rack. Each step increases the number of such partitions, so the loop terminates.
 pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, given: &mut [BTreeSet<PartitionId>]) {
     if racks.is_empty() {
         return;
@@ -40,7 +40,7 @@ pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, give
 
 struct Trade<'a> {
     members: &'a [Candidate<'a>],
-    /// The positions of the members that take part.
+    /// The indexes in `members` of the members that may exchange partitions, which all have the same subscription.
     peers: &'a [usize],
     racks: &'a ReplicaRacks<'a>,
     given: &'a mut [BTreeSet<PartitionId>],
@@ -73,7 +73,7 @@ impl<'a> Trade<'a> {
     /// Moves each partition without a replica in its owner's rack to a less loaded member in a replica's rack. Returns
     /// whether any partition moved.
     fn hand_over(&mut self) -> bool {
-        // The number of partitions and the position of each peer, by rack.
+        // For each rack, the (partition count, member index) pairs of its members, least loaded first.
         let mut loads: BTreeMap<&str, BTreeSet<(usize, usize)>> = BTreeMap::new();
         for peer in self.peers {
             loads.entry(self.members[*peer].rack).or_default().insert((self.given[*peer].len(), *peer));
@@ -114,7 +114,7 @@ impl<'a> Trade<'a> {
                 let kind = open.get_mut(self.members[offer.member].rack).and_then(|kinds| kinds.get_mut(racks));
                 kind.is_some_and(|offers| offers.remove(&offer))
             };
-            // An earlier exchange may have taken this partition.
+            // Skip the swap if an earlier swap has already moved one of the two partitions.
             if close(offer, racks) && close(other, other_racks) {
                 self.transfer(offer, other.member);
                 self.transfer(other, offer.member);

@@ -5,8 +5,8 @@ use raftsman_types::Uuid;
 
 use super::{Candidate, Partitions};
 
-/// Orders static members first, by instance id, so that they keep their ranges when they restart
-/// under new member ids.
+/// Assigns each subscriber a contiguous range of each topic's partitions. Orders static members first, by instance id,
+/// so that they keep their ranges when they restart under new member ids.
 pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
     let count_of = |topic: &Uuid| counts.get(topic).map_or(0, |count| usize::try_from(*count).unwrap_or(0));
     let mut order: Vec<usize> = (0..members.len()).collect();
@@ -14,8 +14,8 @@ pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) ->
         let member = &members[*position];
         (member.instance_id.is_none(), member.instance_id, member.id)
     });
-    // A topic needs no more subscribers than it has partitions. Members with the same subscription
-    // share the list of the topics that still need some.
+    // Select at most as many subscribers for a topic as it has partitions. For each distinct subscription, `open` lists
+    // the topics that can still take more subscribers.
     let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
     let mut open: HashMap<_, Vec<Uuid>> = HashMap::new();
     for position in order {

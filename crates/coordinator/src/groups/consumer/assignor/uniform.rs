@@ -8,7 +8,7 @@ use raftsman_types::Uuid;
 use super::racks::localize;
 use super::{Candidate, PartitionId, Partitions, ReplicaRacks, subscribers};
 
-/// Assigns with these priorities: balance, then racks, then as few moves as possible.
+/// Assigns partitions evenly. Balance has the highest priority, then rack locality, then moving few partitions.
 pub(super) fn assign(
     members: &[Candidate<'_>],
     counts: &BTreeMap<Uuid, i32>,
@@ -16,7 +16,7 @@ pub(super) fn assign(
 ) -> Vec<Partitions> {
     let Some(first) = members.first() else { return Vec::new() };
     let mut plan = Distribution::keep(members, counts);
-    // Members mostly share one set, so comparing pointers is usually enough.
+    // Members with equal subscriptions usually share one topic set, so compare the pointers first.
     let are_alike =
         members.iter().all(|member| std::ptr::eq(&*member.topics, &*first.topics) || member.topics == first.topics);
     if are_alike {
@@ -36,8 +36,8 @@ struct Distribution<'a> {
 }
 
 impl<'a> Distribution<'a> {
-    /// Starts with each member keeping those of its partitions that exist and that it subscribes
-    /// to.
+    /// Creates the initial distribution. Each member keeps its previous partitions if they still exist and it still
+    /// subscribes to their topics.
     fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Distribution<'a> {
         let mut seen = HashSet::new();
         let distinct = members.iter().filter(|member| seen.insert(Rc::as_ptr(&member.topics)));
@@ -54,9 +54,9 @@ impl<'a> Distribution<'a> {
         Distribution { members, given, free }
     }
 
-    /// Assigns when all members subscribe to the same topics: each gets an equal share, and those
-    /// that have most keep the remainder. Where there is a choice, partitions move between the
-    /// members whose next heartbeats come first.
+    /// Assigns partitions when all members subscribe to the same topics. Each member gets an equal share, and any
+    /// remainder goes to the members that already have the most partitions. Where there is a choice, partitions move
+    /// between the members whose next heartbeats come first.
     fn assign_homogeneous(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());
@@ -86,9 +86,9 @@ impl<'a> Distribution<'a> {
         }
     }
 
-    /// Gives each free partition to the subscriber with the fewest, starting with topics that have
-    /// few subscribers. Then moves partitions from members with more to members with fewer while
-    /// that helps. The loop ends because each move makes the shares more equal.
+    /// Assigns partitions when subscriptions differ. Each unassigned partition goes to the least loaded subscriber,
+    /// starting with the topics that have the fewest subscribers. Partitions then move from more loaded to less loaded
+    /// members. The loop terminates because each move improves the balance.
     fn assign_heterogeneous(&mut self) {
         let subscribers = subscribers(self.members);
         let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
@@ -105,7 +105,7 @@ impl<'a> Distribution<'a> {
         while self.move_to_least_loaded(&subscribers) {}
     }
 
-    /// The number of partitions and the position of each of these members, the least loaded first.
+    /// Returns a (partition count, member index) pair for each member in `positions`, least loaded first.
     fn loads(&self, positions: &[usize]) -> BTreeSet<(usize, usize)> {
         positions.iter().map(|position| (self.given[*position].len(), *position)).collect()
     }

@@ -23,7 +23,7 @@ const ASSIGNMENT_EPOCH: i16 = 6;
 const TARGET: i16 = 7;
 const CURRENT: i16 = 8;
 const PATTERN: i16 = 16;
-/// All values have one version, which grows by tagged fields.
+/// The version of all record values. New fields are added as tagged fields, so the version does not change.
 const VALUE: i16 = 0;
 
 /// A record of a consumer group, without the group's name. `None` is a tombstone.
@@ -31,9 +31,9 @@ const VALUE: i16 = 0;
 pub enum Change {
     /// The group's epoch.
     Epoch(Option<ConsumerGroupMetadataValue>),
-    /// Kafka 4.0 stored the group's topics here. The hash in the epoch's record has replaced it.
+    /// A legacy record in which Kafka 4.0 stored the group's topics. The metadata hash in `Epoch` has replaced it.
     PartitionMetadata {
-        /// False for a tombstone. This program writes only tombstones of this kind.
+        /// False for a tombstone. Raftsman only ever writes this record as a tombstone.
         is_there: bool,
     },
     /// A member, and what it subscribes to.
@@ -48,7 +48,7 @@ pub enum Change {
     Pattern(Str, Option<Arc<ConsumerGroupRegularExpressionValue>>),
 }
 
-/// What distinguishes the records of one group for compaction: the kind, and a member or regular expression.
+/// The compaction key of a record within its group: the record type, and a member id or regular expression.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ChangeKey(i16, Str);
 
@@ -98,7 +98,8 @@ impl Change {
         })
     }
 
-    /// Reads a record whose key has this version. Returns `None` if it is of another kind.
+    /// Decodes a record into its group id and change. `kind` is the key version, which identifies the record type.
+    /// Returns `None` if the record type does not belong to this type of group.
     pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,
@@ -156,7 +157,7 @@ fn subscription(bytes: Bytes) -> Result<ConsumerGroupMemberMetadataValue, Record
     value.client_id = value.client_id.detached();
     value.client_host = value.client_host.detached();
     value.subscribed_topic_names.iter_mut().for_each(|name| *name = name.detached());
-    // Kafka also writes an empty pattern for "none".
+    // Kafka may store an empty regular expression to mean that there is none.
     detached(&mut value.subscribed_topic_regex);
     value.subscribed_topic_regex = value.subscribed_topic_regex.filter(|pattern| !pattern.is_empty());
     detached(&mut value.server_assignor);
@@ -209,8 +210,8 @@ fn current_value(current: &Current) -> ConsumerGroupCurrentMemberAssignmentValue
     }
 }
 
-/// Partitions with their epochs. Records of earlier versions have none, so the member's epoch is
-/// used.
+/// Pairs each partition with the epoch in which it was assigned. Older records lack these epochs, so `member_epoch` is
+/// used for them.
 fn held(topics: &[TopicPartitions], member_epoch: i32) -> Held {
     let topic = |topic: &TopicPartitions| {
         let epochs = topic.assignment_epochs.as_ref().filter(|epochs| epochs.len() == topic.partitions.len());

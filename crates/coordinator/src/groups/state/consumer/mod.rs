@@ -70,7 +70,7 @@ pub enum MemberState {
     Unrevoked,
     /// The member waits for partitions that other members must revoke.
     Unreleased,
-    /// A state written by a later version.
+    /// An unrecognized state, written by a later release.
     Unknown,
 }
 
@@ -139,7 +139,7 @@ impl ConsumerGroup {
         self.totals().owners == 1
     }
 
-    /// Whether any member has or gets partitions.
+    /// Whether any member has partitions in its current or target assignment.
     pub(crate) fn has_partitions(&self) -> bool {
         self.totals().owners > 0 || !self.totals().held.is_empty()
     }

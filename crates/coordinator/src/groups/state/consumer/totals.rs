@@ -10,17 +10,17 @@ use crate::groups::state::tally::{Delta, Tally};
 /// Totals over the members of a consumer group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
-    /// The subscribers of each topic name, and of each regular expression.
+    /// The number of subscribers of each topic name. `patterns` counts the same for each regular expression.
     pub names: Tally<Str>,
     pub patterns: Tally<Str>,
     pub with_rack: usize,
-    /// Members whose target has partitions.
+    /// The number of members whose target assignment is not empty.
     pub owners: usize,
     /// The partitions that members have, or are revoking.
     pub held: Tally<(Uuid, i32)>,
-    /// The epochs of members that are stable or have left temporarily.
+    /// The number of members in each epoch, counting only members that are stable or have left temporarily.
     pub settled: Tally<i32>,
-    /// The members of the classic protocol: their number, epochs and protocols.
+    /// The number of classic protocol members. The next two fields count these members by epoch and by protocol.
     pub classic: usize,
     pub classic_epochs: Tally<i32>,
     pub classic_protocols: Tally<Str>,

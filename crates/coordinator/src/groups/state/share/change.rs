@@ -40,7 +40,7 @@ pub enum ShareChange {
     Topics(Option<Arc<ShareGroupStatePartitionMetadataValue>>),
 }
 
-/// What distinguishes the records of one group for compaction: the kind, and a member.
+/// The compaction key of a record within its group: the record type and a member id.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ShareChangeKey(i16, Str);
 
@@ -91,7 +91,8 @@ impl ShareChange {
         })
     }
 
-    /// Reads a record whose key has this version. `None` for other kinds of records.
+    /// Decodes a record into its group id and change. `kind` is the key version, which identifies the record type.
+    /// Returns `None` if the record type does not belong to this type of group.
     pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,

@@ -100,7 +100,7 @@ impl ShareGroup {
         topics.map(|topic| (topic.topic_id, &topic.topic_name, topic.partitions.as_slice()))
     }
 
-    /// Tombstones for all records of the share group.
+    /// Returns tombstones for all records of the share group.
     pub(crate) fn tombstones(&self) -> Vec<ShareChange> {
         let mut changes: Vec<ShareChange> = self.membership.stored().flat_map(ShareChange::removal_of).collect();
         changes.extend([ShareChange::Topics(None), ShareChange::AssignmentEpoch(None), ShareChange::Epoch(None)]);
@@ -109,7 +109,7 @@ impl ShareGroup {
 }
 
 impl StoredMember for ShareMember {
-    /// The subscribers of each topic.
+    /// The number of subscribers of each topic.
     type Totals = Tally<Str>;
 
     fn exists(&self) -> bool {

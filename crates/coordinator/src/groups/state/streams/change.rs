@@ -21,7 +21,7 @@ const ASSIGNMENT_EPOCH: i16 = 20;
 const TARGET: i16 = 21;
 const CURRENT: i16 = 22;
 const TOPOLOGY: i16 = 23;
-/// All values have one version, which grows by tagged fields.
+/// The version of all record values. New fields are added as tagged fields, so the version does not change.
 const VALUE: i16 = 0;
 
 /// A record of a streams group, without the group's name. `None` is a tombstone.
@@ -31,7 +31,7 @@ pub enum Change {
     Epoch(Option<StreamsGroupMetadataValue>),
     /// The application's topology.
     Topology(Option<Arc<StreamsGroupTopologyValue>>),
-    /// A member.
+    /// A member's id and metadata.
     Member(Str, Option<Arc<StreamsGroupMemberMetadataValue>>),
     /// The epoch of the target assignment. Written after the targets of all members.
     AssignmentEpoch(Option<StreamsGroupTargetAssignmentMetadataValue>),
@@ -41,7 +41,7 @@ pub enum Change {
     Current(Str, Option<Arc<Current>>),
 }
 
-/// What distinguishes the records of one group for compaction: the kind, and a member.
+/// The compaction key of a record within its group: the record type and a member id.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ChangeKey(i16, Str);
 
@@ -84,13 +84,14 @@ impl Change {
         })
     }
 
-    /// Reads a record whose key has this version. Returns `None` if it is of another kind.
+    /// Decodes a record into its group id and change. `kind` is the key version, which identifies the record type.
+    /// Returns `None` if the record type does not belong to this type of group.
     pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,
         value: Option<Bytes>,
     ) -> Result<Option<(Str, Change)>, RecordError> {
-        // The strings of a decoded value share its bytes, so the bytes are copied as a whole.
+        // Copy the value once, so that the decoded strings share this copy instead of keeping the source buffer alive.
         let value = value.map(|value| Bytes::copy_from_slice(&value));
         Ok(Some(match kind {
             EPOCH => {
@@ -202,7 +203,8 @@ fn member_state(number: i8, revoking: &Held) -> MemberState {
     }
 }
 
-/// Tasks with their epochs. Records of earlier versions have none, so the member's epoch is used.
+/// Pairs each task with the epoch in which it was assigned. Older records lack these epochs, so `member_epoch` is used
+/// for them.
 fn held(role: Role, list: &[AssignedTaskIds], member_epoch: i32) -> Vec<(Task, i32)> {
     let mut held = Vec::new();
     for ids in list {

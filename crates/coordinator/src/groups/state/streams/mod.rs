@@ -14,7 +14,7 @@ pub use self::change::{Change, ChangeKey};
 use super::consumer::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, MemberState};
 use super::members::{EpochRecord, Membership};
 
-/// Stored instead of the task's assignment epoch to mark it as outdated.
+/// A marker that replaces a task's assignment epoch when one of the task's input topics has been deleted.
 pub(crate) const OUTDATED: i32 = i32::MAX;
 
 /// What a member does with a task.
@@ -79,8 +79,7 @@ pub struct Current {
     pub assigned: Held,
     /// Tasks that the member must revoke before it gets others.
     pub revoking: Held,
-    /// Whether the record has Kafka's number for the state. Earlier releases of Raftsman write and
-    /// expect one less.
+    /// Whether the record encodes `state` in Kafka's numbering. In earlier Raftsman releases each code is lower by one.
     pub has_kafkas_number: bool,
 }
 
@@ -190,7 +189,7 @@ impl Member {
 
     /// The warm-up tasks in the member's target.
     pub(crate) fn warmups(&self) -> impl Iterator<Item = &Task> {
-        // Tasks are ordered by role, and this role is the last.
+        // Tasks are sorted by role and `Warmup` sorts last, so this range holds exactly the warm-up tasks.
         let first = || Task { role: Role::Warmup, subtopology: Str::default(), partition: i32::MIN };
         self.target.iter().flat_map(move |target| target.range(first()..))
     }

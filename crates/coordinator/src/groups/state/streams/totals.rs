@@ -10,12 +10,12 @@ use crate::groups::state::tally::{Delta, Tally};
 /// Totals over the members of a streams group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
-    /// Members whose target has tasks, and the warm-up tasks in all targets.
+    /// The number of members whose target assignment is not empty. `warmups` counts the warm-up tasks in all targets.
     pub owners: usize,
     pub warmups: usize,
-    /// The epochs of members that are stable or have left temporarily.
+    /// The number of members in each epoch, counting only members that are stable or have left temporarily.
     pub settled: Tally<i32>,
-    /// Members with an endpoint, and the sum of their [`endpoint_digest`].
+    /// The number of members with an endpoint. The next field is the sum of their [`endpoint_digest`] values.
     pub endpoints: usize,
     pub endpoint_digests: usize,
     /// The active tasks that members have, or are revoking.

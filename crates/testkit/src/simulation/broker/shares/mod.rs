@@ -206,7 +206,7 @@ impl BrokerProcess {
         ShareRequestStage::Stores { noted, portions }
     }
 
-    /// The answer, once everything is stored or refused.
+    /// The response, once everything is stored or rejected.
     fn outcome(&mut self, pending: &PendingRequest) -> Option<ShareResponse> {
         let ShareRequestStage::Stores { noted, portions } = &pending.stage else { return None };
         let mut acknowledged = Vec::new();

@@ -127,7 +127,7 @@ impl Member {
         }
     }
 
-    /// Handles a refused JoinGroup or SyncGroup. Retries, unless the error is one that this kind of
+    /// Handles a rejected JoinGroup or SyncGroup. Retries, unless the error is one that this kind of
     /// member must never get.
     fn rejected(&mut self, what: &str, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);

@@ -63,7 +63,7 @@ pub(crate) struct Member {
     waits_until: SimTime,
     /// Whether it fetches committed offsets again although it has its positions.
     looks_again: bool,
-    /// Whether it rejoins as soon as its commit is answered.
+    /// Whether it rejoins as soon as its commit gets a response.
     rejoins: bool,
     commits: u64,
 }
@@ -73,7 +73,7 @@ pub(crate) struct Member {
 enum MemberStage {
     /// It stays out of the group until this time.
     Away(SimTime),
-    /// It is about to join, or waits for the answer to JoinGroup or SyncGroup.
+    /// It is about to join, or waits for the response to JoinGroup or SyncGroup.
     Joining,
     Member,
 }
@@ -90,7 +90,7 @@ struct ReadPosition {
     is_at_end: bool,
 }
 
-/// A request that has not been answered yet.
+/// A request that has not received a response yet.
 #[derive(Debug)]
 enum MemberRequest {
     Coordinator,

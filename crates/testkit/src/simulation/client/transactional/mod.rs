@@ -97,7 +97,7 @@ enum PlannedEnd {
     Crash,
 }
 
-/// A request that has not been answered yet.
+/// A request that has not received a response yet.
 #[derive(Debug, Clone)]
 enum TransactionalRequest {
     Coordinator,
@@ -297,7 +297,7 @@ impl Transactional {
         self.added.clear();
     }
 
-    /// Aborts after an error. The coordinator's answer tells whether this client may go on.
+    /// Aborts after an error. The coordinator's response tells whether this client may go on.
     fn abort(&mut self) {
         self.is_unsure = true;
         if self.stage == TransactionStage::Writing {

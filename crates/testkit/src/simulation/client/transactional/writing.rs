@@ -164,7 +164,7 @@ impl Transactional {
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::KafkaStorageError
             | ErrorCode::RequestTimedOut => self.connections.refresh(context.env),
-            // The transaction has timed out, or this client was fenced. The coordinator's answer
+            // The transaction has timed out, or this client was fenced. The coordinator's response
             // tells which.
             ErrorCode::InvalidProducerEpoch
             | ErrorCode::InvalidProducerIdMapping

@@ -12,7 +12,7 @@ use crate::simulation::scenario::topics::Cleanup;
 pub(crate) enum DeletionEvent {
     /// The leader's log start has reached `before`.
     Begun { at: TopicIdPartition, before: Offset },
-    /// The leader has answered that nothing below `low_watermark` is left on the `live` brokers,
+    /// The leader has responded that nothing below `low_watermark` is left on the `live` brokers,
     /// which were live throughout.
     Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<i32> },
 }
@@ -37,7 +37,7 @@ impl LogStarts {
         *asked = before.max(*asked);
     }
 
-    /// Checks a leader's answer that no live replica has records below `low_watermark`. `starts`
+    /// Checks a leader's response that no live replica has records below `low_watermark`. `starts`
     /// has the log starts of the replicas that can be inspected.
     pub fn deleted(&mut self, at: TopicIdPartition, low_watermark: Offset, starts: &[(i32, Offset)]) -> Checked {
         for (node, start) in starts {

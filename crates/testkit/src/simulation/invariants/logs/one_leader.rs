@@ -9,7 +9,7 @@ use crate::simulation::scenario::SESSION_TIMEOUT;
 
 pub(crate) const ONE_LEADER: &str = "a leader that was replaced answers nobody after a session";
 
-/// How long an active controller that has lost its majority goes on answering heartbeats.
+/// How long an active controller that has lost its majority goes on responding to heartbeats.
 const MAX_MINORITY: Duration = Duration::from_millis(800);
 
 /// When each leader epoch was taken up, and by which broker.
@@ -19,7 +19,7 @@ pub(crate) struct OneLeader {
 }
 
 impl OneLeader {
-    /// Checks a broker that leads in an epoch. `responses` tells whether it would answer clients now,
+    /// Checks a broker that leads in an epoch. `responses` tells whether it would respond to clients now,
     /// which it must stop doing soon after another broker has taken up a later epoch.
     pub fn check(
         &mut self,

@@ -99,7 +99,7 @@ impl RemoteLogs {
     }
 
     fn deleted(&mut self, key: &str, now: WallTime) -> Checked {
-        // A bucket that refuses the next manifest is freed of the pieces below the committed start.
+        // A bucket that rejects the next manifest is freed of the pieces below the committed start.
         let is_expired = |(at, end): &(TopicIdPartition, Offset)| *end <= self.start(*at);
         if self.objects.get(key).is_some_and(|object| object.usage == ObjectUse::Named)
             && key.rsplit_once('.').and_then(|(piece, _)| self.piece_ends.get(piece)).is_some_and(is_expired)
@@ -217,7 +217,7 @@ impl RemoteLogs {
         Ok(())
     }
 
-    /// Checks a leader's answer that the records of a tiered log below an offset are deleted.
+    /// Checks a leader's response that the records of a tiered log below an offset are deleted.
     pub fn check_deleted(&mut self, at: TopicIdPartition, before: Offset) -> Checked {
         let shown = self.shown_starts.get(&at).copied().unwrap_or(0);
         self.check_shown_start(at, shown.max(before))
