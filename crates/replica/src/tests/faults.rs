@@ -89,7 +89,8 @@ fn a_replica_corrupt_below_the_flushed_offset_is_reported_and_copied_again() {
     cluster.controller.fence(&[2]);
     let segment = cluster.path(2).join("orders-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&segment).unwrap();
-    bytes[70] ^= 0xff;
+    // Corruption before the last batch would be repaired in place.
+    *bytes.last_mut().unwrap() ^= 0xff;
     std::fs::write(&segment, bytes).unwrap();
     cluster.boot(2);
     await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
