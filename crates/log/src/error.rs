@@ -13,7 +13,7 @@ use rustix::io::Errno;
 pub struct StorageError {
     /// The operation that failed, as an infinitive: "open", "sync".
     pub operation: &'static str,
-    pub path: PathBuf,
+    pub path: Box<Path>,
     pub source: Arc<io::Error>,
     /// Whether a sync failed, which leaves the content of the disk unknown.
     is_sync: bool,
@@ -21,7 +21,7 @@ pub struct StorageError {
 
 impl StorageError {
     pub fn new(operation: &'static str, path: &Path, source: io::Error) -> StorageError {
-        StorageError { operation, path: path.to_owned(), source: Arc::new(source), is_sync: false }
+        StorageError { operation, path: path.into(), source: Arc::new(source), is_sync: false }
     }
 
     pub(crate) fn of_sync(path: &Path, source: io::Error) -> StorageError {

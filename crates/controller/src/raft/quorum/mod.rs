@@ -127,7 +127,7 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
         // `verification` enables elections once the metadata directory is verified.
         enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
-        max_election_timeout: timings.election_timeout_max_ms,
+        election_timeout_max: timings.election_timeout_max_ms,
         // A follower responds to the last chunk only after it has installed and flushed the snapshot.
         install_snapshot_timeout: 10_000,
         snapshot_max_chunk_size: 256 << 10,
