@@ -51,8 +51,9 @@ pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     lags
 }
 
-/// Orders the timestamp lookups, whose total time is limited. Each topic of each group gets one lookup before any gets
-/// a second. The order is shuffled, so that each request skips different partitions.
+/// Returns the indexes of `lags` in a fair order for looking up record timestamps, because time may run out before all
+/// are done. Each topic of each group gets one lookup before any gets a second. The order is shuffled, so that each
+/// request skips different partitions.
 fn lookup_order(lags: &[GroupLag]) -> Vec<usize> {
     let mut order = Vec::from_iter((0..lags.len()).map(|index| (0, index)));
     order.shuffle(&mut rand::rng());

@@ -7,8 +7,11 @@ use raftsman_metadata::MetadataImage;
 use crate::config::KafkaClients;
 use crate::raft::Quorum;
 
-/// Publishes the stored image immediately. The returned future waits until the controller has caught up with the
-/// quorum, then publishes every new image and decides whether connections that authenticated earlier stay open.
+/// Supplies the controller's listeners with metadata for authentication and authorization.
+///
+/// The locally stored image, which may be stale, is published immediately. The returned future waits until the
+/// controller has caught up with the quorum, and then publishes every new image. Connections that authenticated before
+/// that stay open only if the stored credentials and TLS settings were still current.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
     let KafkaClients { security, publish, secondary, .. } = clients;
     let stored = quorum.feed().image();

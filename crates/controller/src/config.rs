@@ -34,7 +34,7 @@ pub struct ControllerConfig {
     /// Describes the evidence, if any, that this node belonged to a cluster before this startup. A node with such
     /// evidence and an empty metadata log may join a cluster, but must not help to form one.
     pub earlier_life: Option<String>,
-    /// The node's properties file, for the commands that messages suggest.
+    /// The path of the node's server.properties. It is inserted into the commands that error messages suggest.
     pub settings_file: Option<PathBuf>,
     pub session_timeout_ms: u64,
     /// The cluster-wide settings from this node's server.properties.
@@ -43,7 +43,7 @@ pub struct ControllerConfig {
     pub raft: RaftTimings,
     /// How the balancer authenticates to the brokers' inter-broker listeners.
     pub inter_broker_security: Security,
-    /// How this controller connects to the others.
+    /// The TLS and SASL settings for connections to other controllers.
     pub controller_security: Security,
     /// Limits of the controllers' listener.
     pub listener_limits: ListenerLimits,
@@ -76,7 +76,8 @@ impl ControllerConfig {
     }
 }
 
-/// The threads that serve Kafka's clients on the controllers' listener, so that no Raft vote waits for a client.
+/// What the controller needs to serve Kafka protocol clients on its listener. Clients are served on separate network
+/// threads, so that they cannot delay Raft.
 #[derive(Clone)]
 pub struct KafkaClients {
     /// The listener's name.
@@ -134,15 +135,17 @@ pub struct RaftTimings {
     /// The interval of the leader's heartbeats. It is also the deadline of one AppendEntries
     /// request.
     pub heartbeat_ms: u64,
-    /// The shortest time that a follower waits for a silent leader. It matters only if no broken
-    /// connection revealed the failure earlier.
+    /// The lower bound of the randomized election timeout. The timeout matters only if no broken connection has
+    /// revealed the leader's failure earlier.
     pub election_timeout_min_ms: u64,
-    /// The longest time that a follower waits for a silent leader. It is also the leader's lease.
+    /// The upper bound of the randomized election timeout. It is also the duration of the leader's lease.
     pub election_timeout_max_ms: u64,
     pub snapshot_after_entries: u64,
-    /// A snapshot is also made after entries of this many bytes.
+    /// The number of bytes appended to the metadata log after which a snapshot is taken, even if
+    /// `snapshot_after_entries` has not been reached.
     pub snapshot_after_bytes: u64,
-    /// How many entries before a snapshot are kept for members that are slightly behind.
+    /// How many log entries are retained below a snapshot, so that a slightly lagging controller can catch up without
+    /// downloading the snapshot.
     pub entries_kept: u64,
 }
 

@@ -27,7 +27,7 @@ pub struct ControllerMeasures {
     pub unclean_elections: u64,
 }
 
-/// The cluster according to the metadata.
+/// Cluster-wide broker, topic and partition metrics, computed from the metadata image.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterMeasures {
     pub active_brokers: usize,

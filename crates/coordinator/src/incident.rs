@@ -45,7 +45,7 @@ pub enum Incident {
         timeout_ms: i32,
         partitions: usize,
     },
-    /// An open transaction is aborted because a client has asked for a new epoch.
+    /// An open transaction is aborted because a producer has sent InitProducerId with the same transactional id.
     TransactionFenced {
         id: Str,
         client_id: Str,

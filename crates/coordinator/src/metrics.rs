@@ -4,6 +4,6 @@ use raftsman_types::Counter;
 #[derive(Debug, Default)]
 pub struct CoordinatorMetrics {
     pub offset_commits: Counter,
-    /// The number of new group assignments.
+    /// The number of rebalances, counted as group epoch records plus metadata records of non-empty classic groups.
     pub rebalances: Counter,
 }

@@ -24,7 +24,7 @@ impl ColdRead {
     }
 }
 
-/// The first bytes that a read needed and did not find in memory.
+/// Where a non-blocking read records its first page cache miss, so that another thread can load that range.
 pub(crate) type MissingBytes = OnceLock<ColdRead>;
 
 /// A read-only view of a file. If `missing` is set, a read that would block on the disk fails, and the range of the

@@ -12,8 +12,8 @@ use crate::fs::{FileSystem, OpenMode, read_full_at};
 
 pub(crate) const EPOCH_FILE_NAME: &str = "leader-epoch-checkpoint";
 
-/// Kafka's `leader-epoch-checkpoint`. Flushes write it without the log's lock, so versions are
-/// numbered: an older version never replaces a newer one.
+/// A log's `leader-epoch-checkpoint` file. Flushes write it without the log's lock and can overtake each other, so each
+/// write carries an in-memory version number, and a write with an outdated version is skipped.
 #[derive(Debug)]
 pub(crate) struct EpochFile {
     path: PathBuf,

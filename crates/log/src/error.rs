@@ -111,8 +111,7 @@ impl<T> IoContext<T> for io::Result<T> {
 
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum LogError {
-    /// A file operation failed. On an open log this is final: the log stays offline until it is
-    /// opened again.
+    /// A file operation failed. Unless the error is transient, an open log goes offline until it is reopened.
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The directory belongs to a deleted topic of the same name.
@@ -160,8 +159,7 @@ pub enum LogError {
     },
 }
 
-/// Returns advice to append to the error message for a malformed file, or an empty string if the caller supplies the
-/// advice.
+/// Returns advice to append to the error message for a malformed file. Only `partition.metadata` has any.
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("partition.metadata") => {
@@ -234,13 +232,13 @@ pub enum AppendError {
     /// Another coordinator has taken over the producer's transactions.
     #[error("a transaction marker for producer {producer_id} has coordinator epoch {got} but {current} has been seen")]
     CoordinatorFenced { producer_id: ProducerId, current: i32, got: i32 },
-    /// The leader epoch, or that of a batch, is below the log's latest.
+    /// The append has a lower leader epoch than the latest one in the log.
     #[error("leader epoch {got} is below epoch {latest}, which the log already has")]
     StaleLeaderEpoch { latest: LeaderEpoch, got: LeaderEpoch },
     /// A follower received batches that do not continue its log.
     #[error("batch starts at offset {got} but the log ends at {expected}")]
     UnexpectedOffset { expected: Offset, got: Offset },
-    /// A write failed, now or earlier, and the log is offline.
+    /// A file operation failed, or the log is already offline. A transient error leaves the log online.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }

@@ -27,8 +27,8 @@ pub struct FlushTicket {
     pub(crate) files: Vec<TicketFile>,
     /// Index and snapshot files of segments rolled since the last flush.
     pub(crate) side_files: Vec<PathBuf>,
-    /// The log's count of directory changes (files created, renamed or removed) when the flush began. `None` if the
-    /// directory needs no sync.
+    /// Set if the log's directory needs an fsync because files were created, renamed or removed. The value is the log's
+    /// count of such changes when the flush began, which tells the log which changes this flush covers.
     pub(crate) names: Option<u64>,
     /// Whether the log's directory is new, so its parent directory must be synced too.
     pub(crate) is_new: bool,
@@ -37,8 +37,8 @@ pub struct FlushTicket {
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
 
-/// The error of a log's failed sync. The mutex is held during each sync, because the kernel reports a
-/// failure only once and another thread's sync of the same file would succeed.
+/// Remembers a log's failed fsync, so that later flushes fail too. The mutex is held during each fsync, because the
+/// kernel reports a failure only once and another thread's fsync of the same file would succeed.
 pub(crate) type SyncFailure = Mutex<Option<StorageError>>;
 
 #[derive(Debug)]

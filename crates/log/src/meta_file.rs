@@ -13,7 +13,8 @@ use crate::fs::FileSystem;
 
 pub(crate) const NAME: &str = "meta.properties";
 const JOURNAL_MARK: &str = "+journal";
-/// Instructions appended to the mark. Operators see them, because programs quote an unknown version in their error.
+/// Instructions for the operator, appended to the version after `+journal`. Kafka and older releases print them when
+/// they reject the version at startup.
 const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)";
 
 /// Serializes writes of the file. The lock is global, because the node writes without access to the

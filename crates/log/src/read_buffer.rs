@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
-/// Smaller buffers are not pooled, because the allocator serves them without mapping new pages.
+/// The minimum size of a pooled buffer. The allocator serves smaller buffers without mapping new pages.
 const RECYCLED_FROM_BYTES: usize = 64 << 10;
 /// The maximum total size of the unused buffers in the pool.
 const MAX_SPARE_BYTES: usize = 8 << 20;
@@ -13,7 +13,7 @@ const MAX_SPARE_BYTES: usize = 8 << 20;
 pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
 
 pub(crate) struct BufferPool {
-    /// The most recently used buffer is last. It is the most likely to be in a processor's cache.
+    /// The unused buffers, most recently used last. Those are reused first, because they may still be in a CPU cache.
     spare: Mutex<Vec<Vec<u8>>>,
 }
 

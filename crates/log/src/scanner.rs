@@ -14,7 +14,7 @@ use crate::fs::{File, read_full_at};
 pub(crate) struct BatchScanner<'a> {
     file: &'a dyn File,
     path: &'a Path,
-    /// Size of the file. Nothing after it is read, and no buffer is larger than what remains.
+    /// The file position at which the scan ends, usually the file size. It also limits the size of read buffers.
     end: u64,
     block_bytes: usize,
     position: u64,
@@ -146,7 +146,8 @@ pub(crate) enum CheckDepth {
     Crc,
 }
 
-/// What is known in advance about the batches to check.
+/// The offsets and leader epochs that a scan expects. A batch's CRC does not cover its base offset or its leader
+/// epoch, so these bounds are used to detect corruption of the two fields.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct KnownBounds<'a> {
     /// The expected base offset of the first batch, unless compaction has removed that batch. `None` disables
@@ -249,8 +250,8 @@ impl<'a> OrderCheck<'a> {
         Ok(())
     }
 
-    /// Returns the first batch of the current epoch, if it is invalid: a lower epoch follows, and the
-    /// checkpoint file does not have the current epoch.
+    /// Decides which batch is corrupt when the leader epoch decreases. Returns the first batch of the earlier, higher
+    /// epoch if the leader epoch checkpoint contradicts that batch.
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));

@@ -27,8 +27,8 @@ impl LogStorage {
         LogStorage { fs, directory: directory.into(), missing: None }
     }
 
-    /// Runs `read` with readers that return only what is already in memory. If any bytes are missing,
-    /// its outcome is meaningless, and the first missing range is returned instead.
+    /// Runs `read` without blocking on the disk. On a page cache miss, the result of `read` is discarded, and the
+    /// first range that has to be loaded is returned as a [`ColdRead`].
     pub(crate) fn without_waiting<T, E>(
         &self,
         read: impl FnOnce(&LogStorage) -> Result<T, E>,

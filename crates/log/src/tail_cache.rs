@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::{Bytes, BytesMut};
 use raftsman_types::Offset;
 
-/// How many of the newest appends a read checks before it uses a binary search. Most reads begin there, and a binary
-/// search would cause CPU cache misses.
+/// How many of the newest appends a read checks before it falls back to a binary search. Most reads start near the
+/// log end, and a binary search would cause CPU cache misses.
 const NEWEST_TRIED: usize = 8;
 /// The memory that an append takes besides its bytes: its entry, its reference count, and the
 /// allocator's headers.
 const OVERHEAD_BYTES: usize = 112;
-/// Consecutive small appends share a slab of up to this size, which saves two allocations for each.
+/// The maximum size of a slab: a buffer that consecutive small appends share, to save two allocations each.
 const MAX_SLAB_BYTES: usize = 32 << 10;
 /// A slab is no larger than the cached bytes divided by this, so that a log with little traffic reserves no memory.
 const SLABS_PER_CACHE: usize = 8;
@@ -47,7 +47,8 @@ impl CacheBudget {
     }
 }
 
-/// The most recent appends of one log, as stored. Contiguous up to the log's end, or empty.
+/// An in-memory copy of a log's most recent appends, which serves reads near the log end without file I/O. The cache
+/// is either empty or contiguous up to the log end.
 #[derive(Debug, Default)]
 pub(crate) struct TailCache {
     appends: VecDeque<CachedAppend>,

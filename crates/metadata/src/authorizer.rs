@@ -19,8 +19,8 @@ pub struct AuthorizerSettings {
     /// The users as which this node authenticates to other nodes. No ACL can deny them the permissions that
     /// inter-node requests need.
     pub own_users: BTreeSet<Arc<str>>,
-    /// Whether nodes connect as `User:ANONYMOUS`. They have ClusterAction only while the ACLs allow it for
-    /// that principal, and before the metadata is loaded.
+    /// Whether inter-node connections are unauthenticated (`User:ANONYMOUS`). That principal is then granted
+    /// ClusterAction until the metadata is loaded. After that, the ACLs decide.
     pub has_anonymous_nodes: bool,
     /// `allow.everyone.if.no.acl.found`.
     pub allows_if_no_acl: bool,
@@ -94,7 +94,8 @@ impl Authorizer {
         !self.is_enforcing() || self.has_permission(image, caller, operation, resource)
     }
 
-    /// Whether the caller has one of two permissions. A denial is reported for the second.
+    /// Whether the caller has at least one of two permissions. If it has neither, only `second` is reported as
+    /// denied.
     pub fn is_authorized_by_either(
         &self,
         image: &MetadataImage,
@@ -115,7 +116,8 @@ impl Authorizer {
         resource_type: ResourceType,
     ) -> bool {
         let Some((standard, asked)) = self.asked(caller, operation) else { return true };
-        // Only wildcards cover the empty name, so it stands for a resource without ACLs of its own.
+        // Check the empty name first. Only wildcard ACLs match it, so it represents any resource without its own
+        // ACLs.
         let cause = match standard.by_acls(image, asked, resource_type, "") {
             Ok(()) => return true,
             Err(DenialCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,

@@ -11,7 +11,7 @@ pub enum ConfigResourceType {
     Topic = 2,
     /// The resource's name is the broker's `node.id`, or empty for all brokers of the cluster.
     Broker = 4,
-    /// Log levels of a broker, which the metadata does not contain.
+    /// A broker's log levels. They are not stored in the metadata.
     BrokerLogger = 8,
     /// Client metrics subscriptions (KIP-714).
     ClientMetrics = 16,
@@ -37,7 +37,7 @@ impl ConfigResourceType {
     }
 }
 
-/// Something that has dynamic settings.
+/// Identifies the owner of a set of dynamic settings, such as a topic, a broker or a group.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
     pub resource_type: ConfigResourceType,

@@ -1,4 +1,4 @@
-//! The features (KIP-584) of this version. Only features that work are finalized.
+//! Feature flags (KIP-584): the levels that this release supports, and checks of the cluster's finalized levels.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -8,7 +8,8 @@ use raftsman_types::BrokerId;
 pub use crate::image::FeatureRange;
 use crate::{BrokerRegistration, MetadataImage};
 
-/// The release of Kafka that this version corresponds to.
+/// The name of Kafka's metadata version feature. Its level tells tools which Kafka release the cluster corresponds
+/// to.
 pub const METADATA_VERSION: &str = "metadata.version";
 
 /// The feature whose level decides which metadata records may be written (`record_level.rs`). It is
@@ -19,11 +20,11 @@ pub const RAFTSMAN_METADATA_VERSION: &str = "raftsman.metadata.version";
 /// feature exists because Kafka's tool finalizes it with `--release-version`.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
-/// The feature of eligible leader replicas (KIP-966).
+/// The feature flag for eligible leader replicas (ELR, KIP-966).
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION: &str = "eligible.leader.replicas.version";
 
-/// The feature of transactions. From level 2 on clients get a new epoch for each transaction, and
-/// add partitions by producing to them (KIP-890).
+/// The feature flag for the transaction protocol. At level 2, the producer epoch is bumped for each transaction, and
+/// producing to a partition adds it to the transaction (KIP-890).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Level 1 of this feature enables consumer groups (KIP-848).

@@ -33,7 +33,7 @@ numbered! {
 }
 
 numbered! {
-    /// What AlterLink does. Only the link coordinator sends `Sync`.
+    /// The operation that an AlterLink request performs on a cluster link. Only the link coordinator sends `Sync`.
     LinkAction {
         Create = 1 "create",
         Pause = 2 "pause",
@@ -49,7 +49,7 @@ numbered! {
 }
 
 numbered! {
-    /// Why copying has stopped. The numbers are stored in the metadata log.
+    /// Why a mirror topic has stopped copying from the source cluster. The numbers are stored in the metadata log.
     CopyFailure {
         SourceTruncated = 1 "source-truncated",
         Diverged = 2 "diverged",

@@ -26,7 +26,8 @@ pub struct LogSummary {
 impl LogSummary {
     pub const MAX_EPOCHS: usize = 8;
 
-    /// Orders logs by the epoch of their last record, and then by their length (KIP-966).
+    /// The sort key by which an election finds the most up-to-date log: the leader epoch of the last record, and then
+    /// the log end offset (KIP-966).
     ///
     /// The greater log can still lack committed records: a leader can commit records of an earlier
     /// epoch after a former leader has written others at the same offsets.

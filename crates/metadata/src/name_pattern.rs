@@ -7,7 +7,7 @@
 
 use regex::Regex;
 
-/// The highest count in `{n,m}`.
+/// The largest count that RE2 allows in a repetition such as `x{n,m}`.
 const MAX_REPEATS: u32 = 1_000;
 /// A class that matches nothing.
 const NOTHING: &str = r"[^\x{0}-\x{10ffff}]";
@@ -16,7 +16,7 @@ const POSIX_CLASSES: [&str; 14] = [
     "xdigit",
 ];
 
-/// An expression that has to match a whole name.
+/// A compiled RE2 regular expression that selects names, such as topic names. It must match the whole name.
 #[derive(Debug, Clone)]
 pub struct NamePattern(Regex);
 

@@ -119,7 +119,8 @@ impl QuotaEntity {
         }
     }
 
-    /// Whether this entity can have such a quota.
+    /// Whether `kind` is valid for this entity. IP addresses can only have a connection rate quota, and users and
+    /// client IDs can have all other kinds.
     pub fn takes(&self, kind: QuotaKind) -> bool {
         matches!(self, QuotaEntity::Address(_)) == (kind == QuotaKind::Connections)
     }

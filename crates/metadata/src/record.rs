@@ -14,8 +14,8 @@ use crate::{
 /// `proto/metadata.proto`. New ones may be added, but the meaning of an existing one never changes.
 #[derive(Debug, Clone, PartialEq)]
 pub enum MetadataRecord {
-    /// A controller became active. This is the only record that takes effect regardless of the
-    /// version on which it was decided. The version that it creates is the controller epoch.
+    /// A controller became active. Unlike all other records, this one applies even if the metadata has changed since it
+    /// was proposed. The resulting metadata version becomes the controller epoch.
     Activate {
         controller: BrokerId,
         /// The controller epoch. It is set only in snapshots; in the log, the epoch is the version
@@ -71,7 +71,8 @@ pub enum MetadataRecord {
         /// The record has no effect if the broker has registered with another epoch since.
         broker_epoch: BrokerEpoch,
     },
-    /// A broker's log directories have reached these generations.
+    /// Stores the generation counters of a broker's log directories, so that the controller can detect a directory that
+    /// is later restored from an older copy.
     SetGenerations {
         broker: BrokerId,
         generations: Arc<Generations>,
@@ -108,7 +109,7 @@ pub enum MetadataRecord {
         deleted_at: WallTime,
         expires_at: WallTime,
     },
-    /// A broker does not have all records of a deleted partition any more.
+    /// A broker's replica of a deleted partition is no longer complete, so an undelete cannot rely on it.
     DropHolder {
         at: TopicIdPartition,
         broker: BrokerId,
@@ -206,7 +207,7 @@ pub struct PartitionChange {
     pub durability: Option<Durability>,
 }
 
-/// The largest encoded sizes of a number and an id.
+/// Upper bounds, in bytes, for an encoded integer field (`NUMBER`) and an encoded UUID field (`ID`).
 const NUMBER: usize = 11;
 const ID: usize = 18;
 

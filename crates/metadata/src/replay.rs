@@ -33,9 +33,8 @@ macro_rules! ensure {
 }
 
 impl MetadataImage {
-    /// Replays an entry if it was decided on this version of the image, and raises the version by
-    /// one. Otherwise the image stays as it is. See [`MetadataEntry::base_version`] for the
-    /// exception.
+    /// Applies a metadata log entry and increments the image version. An entry that is based on another version is
+    /// stale and changes nothing. See [`MetadataEntry::base_version`] for the exception.
     pub fn replay(&mut self, entry: &MetadataEntry) -> EntryOutcome {
         if !entry.applies_to(self.version) {
             return EntryOutcome::Stale;

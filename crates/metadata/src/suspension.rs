@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// The maximum clock skew from the majority of nodes. A node with a larger skew stops deleting data.
 pub const MAX_CLOCK_SKEW_MS: u64 = 300_000;
 
-/// When there are more entries than this, confirmed suspensions are evicted.
+/// The number of entries above which a merge evicts confirmed suspensions. Unconfirmed ones are never evicted.
 const MAX_ENTRIES: usize = 4096;
 
 /// The kind of a [`Suspension`].

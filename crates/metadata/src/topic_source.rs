@@ -17,12 +17,12 @@ const USAGES: [(RemoteLogUse, &str); 3] =
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TopicSource {
-    /// The deleted topic with this id.
+    /// Undelete the deleted topic with this ID.
     Deleted(TopicId),
     Backup(RestoredTopic),
 }
 
-/// A topic whose objects are already under this cluster's prefix in object storage.
+/// A topic to restore from a backup. Its objects are already under this cluster's prefix in object storage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoredTopic {
     pub topic_id: TopicId,
@@ -34,7 +34,7 @@ pub struct RestoredTopic {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoredPartition {
-    /// The first leader epoch.
+    /// The leader epoch with which the restored partition is created.
     pub leader_epoch: LeaderEpoch,
     /// The remote log. Its `version` is not encoded, and is 1 after parsing.
     pub log: Option<RemoteLog>,

@@ -1,7 +1,7 @@
 use std::borrow::Cow;
 
-/// Closes the connection instead of sending a response, in the cases in which Kafka does so too:
-/// for example after a failed produce request with acks=0, or a malformed request.
+/// An error that makes the server close the connection instead of responding. As in Kafka, examples are a failed
+/// Produce request with acks=0 and a malformed request.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{reason}")]
 pub struct CloseReason {

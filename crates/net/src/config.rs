@@ -12,7 +12,7 @@ pub struct NetworkConfig {
     /// `queued.max.request.bytes`: the total memory for requests that are being received or handled. Unlike in Kafka,
     /// it is limited by default. Responses have [their own budget](crate::ResponseBudget).
     pub queued_max_bytes: usize,
-    /// The maximum number of incomplete requests per connection.
+    /// The maximum number of requests per connection that have been received but have no response yet.
     pub max_in_flight_requests: usize,
     /// `max.connections`, for all listeners together. When it is reached, clients wait in the
     /// socket's queue. Other brokers can still connect to the inter-broker listener.

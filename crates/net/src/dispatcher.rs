@@ -49,8 +49,8 @@ pub struct Reply {
     /// How long the connection is muted, because its client is over a quota: no further request
     /// begins.
     pub throttle: Duration,
-    /// The memory that was reserved for the response. It is held until the connection accounts for
-    /// the frame.
+    /// The response's reservation in the memory budget. It covers the frame until the frame moves to the connection's
+    /// output queue, which has its own reservation.
     pub memory: Option<Reservation>,
 }
 

@@ -11,7 +11,8 @@ use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
-/// The maximum sleep after a handshake step. A step that took longer was waiting for a CPU rather than using it.
+/// Caps the sleep with which a thread yields its CPU after each handshake step. The sleep is as long as the step, but a
+/// step longer than this was probably preempted rather than busy.
 const MAX_REST: Duration = Duration::from_millis(2);
 /// The niceness of the listeners' handshake threads. When the CPUs are busy, such a thread gets a third of the CPU time
 /// of a normal thread.
@@ -83,9 +84,9 @@ impl HandshakeThreads {
     }
 }
 
-/// Runs `work`, and makes the thread sleep after each poll for as long as the poll took, if more work follows. A thread
-/// that never sleeps keeps its CPU for milliseconds whatever its priority, which delays any request thread that wakes
-/// on that CPU.
+/// Runs `work` while limiting this thread to about half a CPU: after each poll, the thread pauses for as long as the
+/// poll took. A thread that never sleeps keeps its CPU for milliseconds whatever its priority, which delays any request
+/// thread that wakes on that CPU.
 async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     thread_local!(static RESTS_UNTIL: Cell<Instant> = Cell::new(Instant::now()));
     let mut work = pin!(work);

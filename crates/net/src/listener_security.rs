@@ -25,7 +25,7 @@ pub struct ListenerSecurity {
     pub provisional: Option<ProvisionalAuth>,
 }
 
-/// The protocols that a listener can accept beside its own.
+/// A weaker security protocol that a listener still accepts while its clients migrate to TLS or SASL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PreviousProtocol {
     Plaintext,
@@ -45,7 +45,7 @@ impl ListenerSecurity {
     }
 }
 
-/// What a listener does before Kafka's protocol begins (`listener.security.protocol.map`).
+/// Kafka's security protocol: whether a listener uses TLS, SASL, both or neither (`listener.security.protocol.map`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[repr(i16)]
 pub enum SecurityProtocol {

@@ -1,11 +1,9 @@
 //! Tells a slow HTTP/2 connection from a dead one: every byte that arrives is a sign of life.
 //!
-//! A ping and its acknowledgement wait behind all data that was sent before them, which takes
-//! seconds for a large record on a slow link. So pings only make an idle peer send something, and
-//! their own timeout is not used. The sender of such a record would hear nothing until its ping
-//! gets through, so the receiver sends it receipts meanwhile. A receipt comes from the peer's
-//! process, unlike TCP's acknowledgements, which the kernel of a frozen process or a proxy also
-//! sends.
+//! A ping timeout cannot do that, because pings queue behind data, which takes seconds for a large record on a slow
+//! link. Pings are used only to make an idle peer send something. During a long transfer, the receiver sends empty
+//! frames, called receipts, so that the sender knows that it is alive. TCP acknowledgements would not prove that,
+//! because a proxy or the kernel of a frozen process sends them too.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -18,10 +16,10 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 /// The shortest time for which a connection is idle before a ping is sent.
 pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// The ping timeout that HTTP/2 libraries require. [`Liveness`] detects a dead peer much earlier.
+/// The HTTP/2 keep-alive timeout, set so high that it is effectively off. [`Liveness`] detects dead peers instead.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
-/// While bytes keep arriving, a [`RECEIPT`] frame is sent if nothing was written for this long. The interval exceeds
-/// the default broker heartbeat interval, because heartbeats get a response anyway.
+/// How often a node that is only receiving sends a [`RECEIPT`] to show that it is alive. The interval is longer than
+/// the default broker heartbeat interval, so that heartbeats, which get a response anyway, cause no receipts.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
 /// The frame that shows a sending peer that this process is alive. It is empty and has an unassigned type, which every
 /// HTTP/2 implementation ignores (RFC 9113, section 5.5).
@@ -35,8 +33,8 @@ pub fn ping_interval(silence_limit: Duration) -> Duration {
     silence_limit.saturating_sub(Duration::from_secs(2)).max(PING_INTERVAL)
 }
 
-/// The socket of an HTTP/2 connection that pings every [`ping_interval`]. Reads and writes fail
-/// once nothing has arrived for the silence limit.
+/// Wraps the socket of an HTTP/2 connection to detect a dead peer: reads and writes fail once nothing has arrived for
+/// the silence limit. The HTTP/2 library must be configured to ping every [`ping_interval`].
 ///
 /// Receipts are written when the socket is flushed. The `h2` crate does that after each read, and
 /// only between two frames.
@@ -99,7 +97,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
     }
 
-    /// Buffers the bytes that have arrived, because HTTP/2 stops reading while it cannot write a ping response.
+    /// Reads ahead to check whether the peer is still sending. The HTTP/2 library stops reading while it cannot write a
+    /// ping response, which would make a live peer look silent.
     fn read_waiting_bytes(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let mut chunk = [0; 4096];
         while self.read_ahead.len() < MAX_READ_AHEAD {

@@ -2,9 +2,9 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// Authentication on a starting controller. The quorum cannot form without connections, so peers are authenticated
-/// against stored credentials, which may have been replaced while the node was down. Such connections get no responses
-/// to Kafka requests, and are closed if the credentials prove stale.
+/// Tracks whether the credentials that a starting controller has on disk are still current. The quorum cannot form
+/// without connections, so peers are first authenticated against these possibly stale credentials. Until they are
+/// confirmed, ApiVersions is the only Kafka request served. If they prove stale, those connections are closed.
 #[derive(Debug, Clone, Default)]
 pub struct ProvisionalAuth(Arc<watch::Sender<Option<bool>>>);
 

@@ -5,8 +5,8 @@
 //! responses. If nothing is free, fetches wait in order of arrival, and connections whose clients
 //! read nothing are closed.
 //!
-//! A batch that exceeds the share is sent only while a quarter of the budget stays free, and waits in a
-//! queue of its own. Consumers of large batches therefore do not hold up those of small ones.
+//! A batch that is larger than what one response may reserve is sent only while a quarter of the budget stays free.
+//! Such fetches wait in a separate queue, so consumers of large batches do not hold up those of small ones.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -91,7 +91,7 @@ impl ResponseBudget {
     }
 
     /// Whether a response's first batch may be sent although it exceeds the response's share of the budget. A batch of
-    /// any size has to be sent eventually (KIP-74), so this check caps its size at a quarter of the budget.
+    /// any size has to be sent eventually (KIP-74), so a huge batch counts as only a quarter of the budget here.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
         self.fits_beyond_share(others, bytes.min(self.limit / 4))
     }
@@ -108,7 +108,7 @@ pub struct Reservation {
     reserved: usize,
     /// The part of `reserved` that records occupy.
     filled: usize,
-    /// The size of the last read that did not fit.
+    /// The size of the last batch or read that did not fit into the budget. [`Self::wait`] waits for that much memory.
     rejected: usize,
 }
 

@@ -8,7 +8,8 @@ use std::pin::{Pin, pin};
 
 use tokio::runtime::{Builder, Runtime};
 
-/// The return type of a large asynchronous function that other crates call, outside the data path.
+/// A type-erased future. Large async functions outside the data path return it, so that their code is not compiled
+/// again in each calling crate.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// Boxes a future for spawning, so that all tasks with the same output type share their scheduler code.

@@ -88,7 +88,7 @@ struct Finding {
 #[derive(Default)]
 pub(crate) struct Findings {
     open: Mutex<BTreeMap<SegmentKey, Finding>>,
-    /// The repairs that have begun. Locked during an attempt.
+    /// The state of the repairs in progress, kept between attempts. The mutex is held for the whole of an attempt.
     pub repairs: tokio::sync::Mutex<BTreeMap<SegmentKey, Arc<Mutex<SegmentRepair>>>>,
     /// When each directory's segments were repaired within the last day.
     recent: Mutex<BTreeMap<DirectoryId, VecDeque<MonotonicTime>>>,

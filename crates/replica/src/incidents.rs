@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
-/// An incident is logged when it has not happened again for this long.
+/// An incident's aggregated line is logged once the incident has not recurred for this long.
 const QUIET: Duration = Duration::from_millis(500);
 /// An incident that keeps happening is logged at this interval.
 const MAX_DELAY: Duration = Duration::from_secs(5);
@@ -148,7 +148,8 @@ pub(crate) const REPLICA_UNCONFIRMED: &str = "no replica is known to be complete
     complete running replica";
 const RETAINED: &str = "the replicas stay until deletion is resumed, and then become *-stray; to use them, reassign the partitions to this broker";
 const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=all is rejected";
-/// The cause of [`Incident::LeftIsr`] that needs no warning.
+/// The cause of [`Incident::LeftIsr`] in a controlled shutdown. It is logged at INFO level, unless the ISR falls
+/// below `min.insync.replicas`.
 pub(crate) const STOPS: &str = "it is stopping";
 /// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
 pub(crate) const TAKEN_OUT: &str = "the controller removed it; the active controller's log says why";

@@ -33,7 +33,7 @@ pub(crate) struct MeteredBucket {
     requests: Arc<Semaphore>,
     failures_in_a_row: AtomicU32,
     bytes_per_second: AtomicI64,
-    /// The transferred bytes that the quota has not covered yet, and the time at which they were computed.
+    /// The rate limiter's debt: the bytes that the next transfer has to wait for, and when that number was updated.
     owed: Mutex<Option<(f64, Instant)>>,
     pub traffic: BucketTraffic,
 }

@@ -43,7 +43,7 @@ pub struct ReplicaMeasures {
     pub size_bytes: u64,
     pub log_start_offset: Offset,
     pub log_end_offset: Offset,
-    /// The end of the committed records, if this broker leads.
+    /// The high watermark, or `None` if this broker does not lead the partition.
     pub led_until: Option<Offset>,
     /// Committed records that a follower does not have yet; `None` for other replicas.
     pub lag: Option<Offset>,
@@ -91,7 +91,7 @@ pub struct LedPartition {
 pub struct AssignedPartitions {
     pub replicas: usize,
     pub led: Vec<LedPartition>,
-    /// Partitions with replicas that are being moved.
+    /// The number of partitions that this broker leads and that are being reassigned.
     pub reassigning: usize,
 }
 

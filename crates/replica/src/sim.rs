@@ -84,7 +84,7 @@ impl CommitWait {
     }
 }
 
-/// A wait until no live replica has the deleted records any more.
+/// A pending DeleteRecords request, which completes when all live replicas have deleted the records.
 pub struct DeletionWait {
     partition: Arc<Partition>,
     deleted: RecordsDeleted,
@@ -138,7 +138,7 @@ impl DeletionWait {
     }
 }
 
-/// A stream to a leader that should be open.
+/// A leader to which the simulation should open a replication stream, because a replica here follows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WantedStream {
     pub leader: BrokerId,
@@ -353,7 +353,7 @@ impl SteppedReplicas {
 
 pub struct Cleaning(CompactionRun);
 
-/// Steps run at any speed: a simulation does not throttle compaction.
+/// A no-op throttler, because simulations do not limit the compaction rate.
 struct Unthrottled;
 
 impl Throttler for Unthrottled {

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Allowances that a follower has given to the leader of a stream. The leader sends only what was
-/// allowed for a throttled subscription.
+/// Follower-side replication throttling: how many bytes the leader may still send for each throttled subscription.
 ///
-/// A follower cannot stop data that is already in flight, so it tells the leader in advance how much it may send.
+/// The follower grants these bytes in advance, because it cannot stop data that is already in flight.
 #[derive(Debug, Default)]
 pub struct Allowances {
     /// Bytes that were allowed and have not arrived yet. Negative if more arrived, because batches
@@ -59,9 +58,8 @@ impl Allowances {
         Some(bytes.saturating_sub(allowed))
     }
 
-    /// Distributes up to `bytes` among the subscriptions that have received all they were allowed,
-    /// in turns. Each gets at least `share_min`, and more if enough is left for all. Returns the
-    /// new allowances.
+    /// Grants up to `bytes`, round-robin, to the subscriptions that have used up their allowance. Each gets an equal
+    /// share or `share_min`, whichever is larger, until the bytes run out. Returns the new allowances.
     pub fn distribute(&mut self, bytes: usize, share_min: usize) -> Vec<(u32, usize)> {
         let waits = |subscription: &u32| self.outstanding.get(subscription).is_some_and(|left| *left <= 0);
         let in_turn: Vec<u32> = self.queue.iter().copied().filter(waits).collect();

@@ -8,14 +8,14 @@ use raftsman_types::MonotonicTime;
 const BYTE: i128 = 1_000_000_000;
 /// Unused quota accumulates for at most this long.
 const MAX_SAVED: Duration = Duration::from_secs(1);
-/// The longest wait after too much was sent. A single batch can be larger than a low rate allows in
-/// an hour. Kafka also forgets the excess after ten seconds.
+/// The longest time that replication is throttled for having exceeded the quota. Without this cap, one large batch
+/// could stall replication for an hour at a low rate. Kafka also forgets the excess after ten seconds.
 const MAX_OWED: Duration = Duration::from_secs(10);
 /// Once the quota is used up, transfers resume only when this much time's worth of quota has accrued again.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
 
-/// The bytes that a broker's throttled replicas may send, or receive, while they are not in sync
-/// (KIP-73).
+/// The replication throttle (KIP-73): a token bucket for the bytes that a broker sends, or receives, for throttled
+/// replicas that are out of sync.
 ///
 /// Traffic of in-sync replicas does not count. It cannot wait, because acks depend on it. If it
 /// used up the quota, as in Kafka, the other replicas might never catch up.

@@ -8,13 +8,14 @@ use raftsman_types::{MonotonicTime, Offset};
 /// Unacknowledged records occupy the window for at most this long, so that a slow or lost ack cannot block other
 /// subscriptions.
 const COUNTED_FOR: Duration = Duration::from_millis(100);
-/// The window is lifted after this many catch-up bytes without an append, because no producer seems to be waiting for
-/// the follower.
+/// The window stops limiting catch-up traffic once this many bytes were sent with no append to any of the follower's
+/// partitions, because there are then no produce requests to delay.
 const QUIET_FROM_BYTES: usize = 64 << 20;
-/// The maximum credit for sending beyond the window. Appends to partitions in which the follower lags earn this credit.
+/// The cap on `earned_bytes`, the catch-up bytes that may be sent although the window is full. Each append to a
+/// partition in which the follower lags adds its size to them.
 const MAX_EARNED_BYTES: usize = 8 << 20;
-/// The maximum number of waiting subscriptions that one tick returns. It is limited because new records queue
-/// behind them.
+/// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns to be checked again. The number is limited
+/// because these checks delay newly produced records.
 const CHECKED_PER_TICK: usize = 256;
 
 /// Limits the unacknowledged catch-up records in flight to one follower.
@@ -31,7 +32,7 @@ pub struct CatchUpWindow {
     earned_bytes: usize,
     /// Bytes sent since the last append to any of the follower's partitions.
     quiet_bytes: usize,
-    /// The subscriptions that wait for space in the window, in order.
+    /// The subscriptions that wait for space in the window. The one at the front is served next.
     waiting: VecDeque<u32>,
     /// Whether the next tick returns all waiting subscriptions.
     checks_all: bool,

@@ -1,4 +1,4 @@
-//! Keeps the replicas of a compacted log equal.
+//! Keeps compaction from removing tombstones and transaction markers that another replica still needs.
 //!
 //! Compaction removes tombstones and transaction markers after `delete.retention.ms`. A replica
 //! that has the records before one of them and never receives it keeps a deleted key, shows aborted

@@ -11,7 +11,8 @@ use crate::FollowerConfirmation;
 /// version. One response arrives in each heartbeat interval.
 const MAX_WAITING: usize = 32;
 
-/// This broker's contact with the active controller, and what its leaders may conclude from it.
+/// Decides whether this broker's partition leaders may keep serving clients, based on its heartbeats to the active
+/// controller.
 ///
 /// The controller fences a broker that is silent for a session, and elects other leaders. So for one session after
 /// sending a heartbeat that got a response, this broker keeps the leaderships that it has in the metadata committed at
@@ -24,12 +25,13 @@ const MAX_WAITING: usize = 32;
 #[derive(Debug, Clone)]
 pub struct ControllerContact {
     session_timeout: Duration,
-    /// The send time of the last heartbeat whose response counts as contact.
+    /// When the session was last renewed: the send time of the last heartbeat for which this broker has received a
+    /// response and applied the metadata version in it.
     last: MonotonicTime,
     /// The metadata version that this broker's replicas have applied.
     metadata_version: u64,
-    /// The metadata version and heartbeat send time of each response that will count as contact once this
-    /// broker has applied that version.
+    /// Heartbeat responses that are ahead of this broker's metadata, as (metadata version, heartbeat send time). Each
+    /// renews the session once this broker has applied its version.
     waiting: VecDeque<(u64, MonotonicTime)>,
     /// The controllers have fenced this broker or no longer know its registration, and its metadata
     /// does not name the new leaders yet.
@@ -77,9 +79,9 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// Records that the controllers have fenced this broker or do not know its registration, although its
-    /// metadata does not show that yet. This lasts until a later heartbeat response counts as contact, or
-    /// this broker has registered again.
+    /// Stops this broker's leaders from serving clients, because the controller has fenced the broker or does not
+    /// know its registration, although the metadata does not show that yet. This lasts until a later heartbeat renews
+    /// the session or the broker registers again.
     pub fn depose(&mut self) {
         self.waiting.clear();
         self.is_deposed = true;
@@ -100,7 +102,7 @@ impl ControllerContact {
         !self.waiting.is_empty()
     }
 
-    /// The send time of the last heartbeat whose response counts as contact.
+    /// The send time of the last heartbeat that renewed the session.
     pub fn last(&self) -> MonotonicTime {
         self.last
     }
@@ -121,9 +123,9 @@ impl ControllerContact {
         !self.is_deposed && (self.is_live(now) || confirmation.lasts(now, self.session_timeout))
     }
 
-    /// Checks whether this process was paused; call it several times in a session. After a pause,
-    /// messages that arrived meanwhile are still unread, so the broker reads them for a while
-    /// before it decides whether its leaders may continue. Returns true if a new pause was found.
+    /// Detects that this process was paused, for example by a VM freeze, and returns true if so. Call it several
+    /// times per session timeout. After a pause, the broker gets half a session timeout to read its queued messages
+    /// before it decides whether it still leads.
     pub fn detect_pause(&mut self, now: MonotonicTime) -> bool {
         let noticed = self.pauses.look(now).is_some();
         if noticed {

@@ -425,10 +425,9 @@ impl Follower {
         }
     }
 
-    /// Moves the log start to the leader's `start`, below which the leader cannot compare records. If this
-    /// log's records below `start` are known to be committed, all replicas had them: they are deleted as
-    /// usual, and their producer state is kept. Otherwise no other replica may have them, so the log is
-    /// restarted without them and their producer state.
+    /// Handles `OffsetOutOfRange` by moving the log start offset to the leader's, `start`. If the local records below
+    /// `start` are known to be committed, they are deleted as usual and their producer state is kept. Otherwise they
+    /// may exist on no other replica, so the whole log and its producer state are discarded.
     fn begin_at(&mut self, now: MonotonicTime, start: Offset, effects: &mut Vec<FollowerEffect>) {
         if self.high_watermark < start || self.log.start > start {
             return effects.push(FollowerEffect::Restart { at: start });

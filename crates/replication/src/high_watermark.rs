@@ -14,8 +14,9 @@ pub fn candidate(members: impl IntoIterator<Item = Option<Offset>>) -> Option<Of
 
 /// Returns the new high watermark.
 ///
-/// The high watermark stays at `current` while too few replicas are in sync (KIP-966), and until it can reach the start
-/// of a new leader's epoch. Below that offset the leader does not know what its predecessors committed.
+/// The high watermark stays at `current` while too few replicas are in sync (KIP-966). It also stays there while
+/// `candidate` is below `epoch_start`, the start offset of the leader's epoch, because earlier leaders may have
+/// committed anything up to that offset.
 pub fn advance(current: Offset, candidate: Option<Offset>, epoch_start: Offset, enough_in_sync: bool) -> Offset {
     match candidate {
         Some(to) if enough_in_sync && to > current && to >= epoch_start => to,

@@ -18,7 +18,7 @@ pub struct PendingProposal {
     /// When to send the proposal again. `None` while a response is expected, or if only the metadata can show the
     /// result.
     pub resend_at: Option<MonotonicTime>,
-    /// When the outcome of the proposal last became unknown.
+    /// When the leader last found that it cannot tell whether the controller has committed the proposal.
     pub unknown_at: Option<MonotonicTime>,
 }
 

@@ -8,7 +8,8 @@ use raftsman_types::ErrorCode;
 
 use super::{CloseReason, Context, Node};
 
-/// A request that names one resource, so that the registry can deny it before its handler runs.
+/// A request that is authorized against a single resource. The API registry checks the permission before the handler
+/// runs, and responds with `rejection` if it is denied.
 pub(super) trait Rejectable: Request {
     fn resource(&self) -> Resource<'_>;
     fn rejection(self, version: i16, error: ErrorCode) -> Result<Self::Response, CloseReason>;

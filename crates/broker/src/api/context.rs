@@ -22,7 +22,8 @@ use raftsman_replica::ReplicaManager;
 /// The context passed to every request handler. `S` is the state of the broker or controller that serves the request.
 pub struct Context<S = BrokerState> {
     pub caller: Caller,
-    /// The permissions that the API's registry entry declares.
+    /// The permissions that the handler may check, as declared in the API registry. Debug builds panic on any other
+    /// check.
     pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
     /// The name and version of the client's software, if the client sent them in ApiVersions.
@@ -63,7 +64,7 @@ pub struct BrokerState {
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
     pub fetch_sessions: FetchSessions,
-    /// The memory for responses that clients have not read yet.
+    /// The memory budget that limits the total size of the responses that clients have not read yet.
     pub responses: Arc<ResponseBudget>,
     /// The metrics that clients report.
     pub client_metrics: ClientMetrics,
@@ -74,7 +75,8 @@ pub struct BrokerState {
     pub markers: MarkerWriter,
     /// The share coordinator. It also sends requests to the share coordinators on other brokers.
     pub share_states: ShareStateService,
-    /// The share groups' state of the partitions that this broker leads.
+    /// Serves share consumers from the partitions that this broker leads, and tracks the delivery state of their
+    /// records.
     pub share: ShareService,
     pub schemas: SchemaService,
     pub links: LinkService,

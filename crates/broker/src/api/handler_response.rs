@@ -7,8 +7,8 @@ use raftsman_protocol::{AnyMessage, Message};
 pub struct HandlerResponse<R> {
     /// `None` if the client expects no response, as for a produce request with acks=0.
     pub response: Option<R>,
-    /// How long the client has to pause because it exceeded a quota. The response says so, and the
-    /// connection is muted for that time.
+    /// The throttle time of a client that exceeded a quota. It is reported in `throttle_time_ms`, and the connection is
+    /// muted meanwhile.
     pub throttle: Duration,
     /// The memory reservation for the records in the response.
     pub memory: Option<Reservation>,

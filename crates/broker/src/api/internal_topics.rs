@@ -24,7 +24,7 @@ const RETRY: Duration = Duration::from_millis(250);
 struct InternalTopic {
     name: &'static str,
     replication_factor: i16,
-    /// The setting of the replication factor.
+    /// The broker setting that `replication_factor` comes from. The error log names it if there are too few brokers.
     setting: Setting<i16>,
     /// The feature that is unavailable without the topic, for log messages.
     keeps: &'static str,
@@ -92,7 +92,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
     // wait.
     let mut last_logged = creation.lock().await;
     while !exists(&ctx.state.metadata.load()) {
-        // As in KRaft, a broker that is currently down still gets replicas.
+        // Fenced brokers count towards the replication factor, because they can be assigned replicas, as in KRaft.
         let registered = ctx.state.metadata.load().brokers.len();
         let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
         if has_brokers && asked_at.elapsed() < WAIT_TIMEOUT {

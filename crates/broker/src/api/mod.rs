@@ -1,8 +1,8 @@
 //! Serves Kafka's requests: one file per API, and one line for each in [`registry`].
 //!
-//! A handler has no rules of its own. It checks the permissions that the registry leaves to it,
-//! validates, delegates and responds. Kafka's errors go into the response; a handler returns `Err`
-//! only to end the connection.
+//! Handlers contain no business logic. Each checks the permissions that the registry has not checked, validates the
+//! request, calls the responsible service and builds the response. Kafka error codes go into the response. A handler
+//! returns `Err` only to close the connection.
 
 mod admin;
 mod authorize;

@@ -11,7 +11,8 @@ use crate::schemas::validation::KnownSchemas;
 /// The state shared by all produce requests of one connection.
 #[derive(Default)]
 pub struct ProduceHistory {
-    /// The rejected batches of idempotent producers, which they will send again.
+    /// The rejected batches of idempotent producers. The in-flight batches that follow one get the same error, rather
+    /// than OUT_OF_ORDER_SEQUENCE_NUMBER.
     pub rejected_batches: Mutex<RejectedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,
@@ -50,8 +51,8 @@ impl ProduceQueue {
     pub async fn turn(&self) -> AppendTurn<'_> {
         self.length.fetch_add(1, Ordering::AcqRel);
         let place = QueueSlot(&self.length);
-        // Without `unconstrained`, a task that has used up its tokio budget would yield before it joins the lock's
-        // queue.
+        // Without `unconstrained`, tokio's cooperative scheduling could make this request yield before it joins the
+        // lock's queue, and a later request could overtake it.
         AppendTurn { _turn: tokio::task::unconstrained(self.turn.lock()).await, _place: place }
     }
 }

@@ -25,8 +25,8 @@ use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::share::ShareConnection;
 
-/// The longest time for which a connection is muted. A muted connection is not read, so it would
-/// not notice that its client has left, or that the quota has been raised.
+/// The longest time for which a throttled connection is muted. The limit is needed because the broker does not notice a
+/// disconnect or a raised quota while the connection is muted.
 const MAX_MUTE: Duration = Duration::from_secs(300);
 
 /// An entry of the API table, with the supported versions and the handler. `S` is the broker or controller state.
@@ -41,7 +41,7 @@ pub struct Api<S: 'static = BrokerState> {
     pub(super) begin: fn(Arc<Context<S>>, Call) -> ResponseFuture,
 }
 
-/// The bytes of a request after its header.
+/// A request whose header has been parsed and whose body is not decoded yet.
 pub(super) struct Call {
     pub(super) body: Reader,
     /// The size of the request with its header.
@@ -50,9 +50,9 @@ pub(super) struct Call {
     pub(super) correlation_id: i32,
 }
 
-/// Declares a line of the table. `overlapping` requests may run at the same time on a connection. A panic in a
-/// `reading` request ends only its connection, so its handler must change no replicated state. Other handlers catch
-/// panics only in their read-only parts: see `Machine::only_reads` for those that ask a coordinator.
+/// Declares an entry of the API table. Requests marked `overlapping` may run concurrently on one connection. `reading`
+/// marks a handler that changes no replicated state, so a panic in it is caught and closes only its connection. Other
+/// handlers catch panics only in their read-only parts, such as the coordinator requests in `Machine::only_reads`.
 ///
 /// Every line states the permissions that its request needs:
 /// - `needs Read Group`: the registry checks this permission on the resource that the request names
@@ -277,7 +277,8 @@ impl Call {
         self.complete(R::KEY, &context.quotas, context.state.requests(), handling).await
     }
 
-    /// The part of [`Call::serve`] that is the same for all APIs.
+    /// Runs the handler, charges the quotas, records the metrics and encodes the response. This is the non-generic part
+    /// of [`Call::serve`].
     async fn complete(
         &self,
         key: ApiKey,
@@ -344,7 +345,8 @@ struct ClientConnection {
     produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
     quotas: ConnectionQuotas,
-    /// Whether the last request was larger than the client's remaining `producer_byte_rate` quota.
+    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, the connection stops
+    /// reading ahead, because it is likely to be throttled.
     is_near_quota: bool,
 }
 
@@ -425,7 +427,8 @@ impl ClientConnection {
         let response = (api.begin)(context, call);
         Ok(match self.state.replicas.listening() {
             None => Dispatched { response, overlaps: api.overlaps },
-            // A delayed request may not overlap, so that later requests of the connection wait behind it.
+            // After a process pause, the request waits until this broker knows whether it still leads its partitions.
+            // Overlapping is disabled so that the connection's later requests cannot overtake it.
             Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
         })
     }

@@ -1,10 +1,9 @@
-//! Handles requests before this broker has joined its cluster. The broker may wait for a majority
-//! of controllers for hours, and a client that waits with it would not try other brokers. Responses
-//! from its own metadata would be wrong: they would show a cluster without topics.
+//! Rejects requests until this broker has joined its cluster. Serving them would show a cluster without topics. Holding
+//! them would keep clients from trying other brokers, possibly for hours if the controller quorum is down.
 //!
-//! Topics that are asked for by name get LEADER_NOT_AVAILABLE, after which every client retries.
-//! For all other requests, some client would treat any response as final. So the connection is
-//! closed, and clients try other brokers and come back.
+//! A Metadata request for named topics gets LEADER_NOT_AVAILABLE, which every client retries. Other requests, except
+//! ApiVersions, have no error that all clients retry. They close the connection, so that the client tries another
+//! broker.
 
 use raftsman_net::Dispatched;
 use raftsman_protocol::ApiKey;

@@ -13,10 +13,11 @@ use super::parts::Parts;
 use crate::api::BrokerState;
 use crate::config::NetworkConfig;
 
-/// How long a controlled shutdown waits for the other brokers, as in Kafka.
+/// The longest time that a controlled shutdown waits for leaderships to move to other brokers, as in Kafka.
 const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a controlled shutdown continues without a controller, which may be stopping too.
+/// How long a controlled shutdown waits after losing contact with the controllers, before the broker stops anyway. The
+/// wait is short because the whole cluster may be shutting down.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -73,7 +74,7 @@ impl BrokerHandle {
         self.parts.as_ref().map(|parts| parts.threads.metrics().clone())
     }
 
-    /// Waits until the broker accepts connections.
+    /// Waits until the broker is unfenced and accepts connections.
     ///
     /// # Errors
     /// The broker failed or was stopped before it became ready.
@@ -164,8 +165,8 @@ impl BrokerHandle {
         }
     }
 
-    /// Waits until the controller has moved this broker's leaderships, or there is no point in
-    /// waiting longer.
+    /// Asks the controller to move this broker's leaderships away, and waits until it has. Gives up after a timeout, or
+    /// if no controller is reachable.
     async fn run_controlled_shutdown(&self) {
         if self.state.broker_status.epoch() == BrokerEpoch::NONE {
             return;

@@ -247,8 +247,8 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
 /// requests are rejected so that clients try other brokers.
 const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
-/// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` handles
-/// requests that arrive before the broker is unfenced.
+/// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` rejects
+/// requests that arrive before the broker is first unfenced.
 async fn accept_when_admitted(
     acceptors: Vec<impl Future<Output = ()> + Send + 'static>,
     mut statuses: watch::Receiver<StatusSnapshot>,

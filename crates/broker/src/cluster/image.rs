@@ -8,7 +8,7 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
-/// The newest metadata image that requests see. Cheap to clone and to load.
+/// A shared handle to the current metadata image, which request handlers read. Cheap to clone and to load.
 #[derive(Clone)]
 pub struct MetadataCache {
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
@@ -44,12 +44,13 @@ impl MetadataCache {
         self.image.borrow().clone()
     }
 
-    /// A number that changes with the image, or `None` if the image has no quotas. Takes no lock.
+    /// Lets callers detect without a lock that their cached quotas may be stale. Returns a number that changes with
+    /// every metadata version, or `None` if no quotas are configured.
     pub fn quota_generation(&self) -> Option<u64> {
         Some(self.quota_generation.load(Ordering::Acquire)).filter(|generation| *generation > 0)
     }
 
-    /// Sets the channel of received images. Later calls have no effect.
+    /// Sets the channel from which `received` reads the images that are not published yet. Later calls have no effect.
     pub(crate) fn receive_from(&self, images: watch::Receiver<Arc<MetadataImage>>) {
         self.received.get_or_init(|| images);
     }

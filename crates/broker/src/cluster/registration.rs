@@ -35,9 +35,9 @@ pub(crate) struct Registration {
 }
 
 impl Registration {
-    /// Builds the registration request. If a process registers again, it was not down in between, so its last epoch
-    /// serves as proof of a clean shutdown. `missing` contains the replicas that the metadata lists but the broker does
-    /// not have.
+    /// Builds the registration request. A process that registers again without a restart has lost no unflushed data, so
+    /// it reports its previous broker epoch as the clean-shutdown epoch. `missing` contains the replicas that the
+    /// metadata lists but the broker does not have.
     pub(super) fn request(
         &self,
         broker_status: &BrokerStatus,

@@ -18,7 +18,8 @@ use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
 /// The maximum number of heartbeats without a response before a stream is considered stuck.
 const MAX_PENDING: usize = 32;
-/// The longest time between heartbeats while the metadata changes or this broker stops.
+/// The shortened heartbeat interval after a metadata change and during a controlled shutdown. It speeds up controlled
+/// shutdowns, which wait for the other brokers to report the new metadata version.
 const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
 /// The backoff after an error that is unlikely to clear soon.
@@ -52,11 +53,12 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn resend_log_reports(&self);
 }
 
-/// If another registration with this broker's id outlasts this many session timeouts, it belongs to
-/// a live process.
+/// For how many session timeouts a broker retries after DUPLICATE_BROKER_REGISTRATION before it fails. A crashed
+/// process's session would have expired by then, so another running broker must have the same `node.id`.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
-/// The times of the first and last of consecutive DUPLICATE_BROKER_REGISTRATION errors.
+/// Measures how long registration has been failing with DUPLICATE_BROKER_REGISTRATION. Holds the times of the first and
+/// the latest rejection.
 #[derive(Default)]
 pub(super) struct DuplicateRejections(Option<(Instant, Instant)>);
 
@@ -302,8 +304,8 @@ impl Session {
         Ok(())
     }
 
-    /// Sends a heartbeat, unless the metadata relies on replicas that this broker lacks. The check comes first, because
-    /// reporting the metadata version could unfence the broker.
+    /// Sends a heartbeat, unless replicas that the metadata expects on this broker are missing. A heartbeat could then
+    /// get the broker unfenced before it has reported the loss by registering again.
     fn send_heartbeat(
         &self,
         stream: &mut Heartbeats,

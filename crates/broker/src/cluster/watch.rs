@@ -17,10 +17,12 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum size of one metadata update. Snapshot chunks and log entries are much smaller than this.
 const MAX_UPDATE_BYTES: usize = 16 << 20;
 
-/// Follows the cluster's metadata: replays the stream of a controller and offers each new image.
+/// Replicates the cluster metadata to this broker: applies the snapshots and records that a controller streams, and
+/// passes each resulting image to the publisher.
 ///
-/// Any controller can serve the stream, active or not. If a stream ends, the next controller continues from the version
-/// reached. If the stream falls behind what heartbeats report, the active controller continues.
+/// Any controller can serve the stream, active or not. If the stream ends, the broker resumes from its current version
+/// on the next controller. If the stream lags behind the version in heartbeat responses, the broker switches to the
+/// active controller.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
     broker_status: Arc<BrokerStatus>,

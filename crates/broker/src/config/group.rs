@@ -27,7 +27,7 @@ pub struct GroupConfig {
     pub offsets_commit_timeout_ms: u64,
     /// Whether `group.coordinator.rebalance.protocols` includes `consumer`.
     pub serves_consumer_groups: bool,
-    /// Groups of the new protocol (`group.consumer.*`).
+    /// The settings of groups that use the consumer rebalance protocol of KIP-848 (`group.consumer.*`).
     pub consumer: ConsumerGroupConfig,
     /// Whether `group.coordinator.rebalance.protocols` includes `streams`.
     pub serves_streams_groups: bool,

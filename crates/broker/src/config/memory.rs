@@ -14,7 +14,8 @@ pub struct MemoryBudgets {
     pub compaction: usize,
     /// `remote.cache.bytes`.
     pub remote_cache: usize,
-    /// `remote.log.manager.copier.thread.pool.size` times [`Self::UPLOAD_BYTES`].
+    /// The memory for concurrent uploads to object storage: [`Self::UPLOAD_BYTES`] for each of the
+    /// `remote.log.manager.copier.thread.pool.size` uploads.
     pub uploads: usize,
     /// The schema registry accepts no new schemas once the stored ones take this much memory.
     pub schemas: usize,

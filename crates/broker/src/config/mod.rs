@@ -105,7 +105,7 @@ pub struct BrokerConfig {
     pub high_watermark_checkpoint_interval: Duration,
     /// `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: i64,
-    /// `log.durability` (Raftsman only): what acks=all means on each in-sync replica.
+    /// `log.durability` (Raftsman only): whether in-sync replicas flush an acks=all write before it is acknowledged.
     pub durability: Durability,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,

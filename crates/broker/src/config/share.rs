@@ -9,7 +9,7 @@ use super::Bounded;
 pub struct ShareConfig {
     /// The membership and session settings.
     pub groups: ShareGroupConfig,
-    /// `group.share.max.share.sessions`: members that fetch from this broker at a time.
+    /// `group.share.max.share.sessions`: the maximum number of share consumers with a session on this broker.
     pub max_sessions: usize,
     /// `group.share.delivery.count.limit`, with the bounds for a group's own value.
     pub delivery_count: Limit,
@@ -33,7 +33,7 @@ pub struct ShareConfig {
     pub topic_segment_bytes: i32,
 }
 
-/// A default that a group may override within bounds.
+/// A numeric share group setting: the broker's default, and the range allowed for per-group overrides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limit {
     pub default: i64,

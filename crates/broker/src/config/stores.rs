@@ -5,7 +5,7 @@ use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
 
-/// The keystores and truststores of a node's listeners.
+/// Validates dynamic changes to the keystores and truststores of a node's listeners before they are applied.
 pub trait Stores: Debug + Send + Sync {
     /// Validates the keystore and truststore files that `altered`, a result of [`altered_stores`], refers to. Only the
     /// listeners that have a setting in `named` are checked.

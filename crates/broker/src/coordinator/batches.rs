@@ -1,8 +1,8 @@
-//! Packs the records of one state machine step into batches, so that the log has all of them or none.
+//! Encodes the records of one coordinator operation (a state machine step) as batches, for an atomic write if possible.
 //!
-//! Replication and recovery keep or lose a batch as a whole, so a step is one batch, compressed if that makes it fit. A
-//! larger step becomes several batches, which the log takes in one append. If the leader fails, its successor may have
-//! only the first batches, so state machines write the record that completes a change last.
+//! A batch is atomic in replication and recovery, so the records go into one batch, compressed if that makes them fit.
+//! Otherwise they are split into several batches. After a failover, the new leader may have only the first few of
+//! those, so state machines write the record that completes a change last.
 
 use bytes::Bytes;
 use raftsman_coordinator::runtime::{Record, TransactionalProducer};
@@ -51,8 +51,8 @@ pub(super) enum Unwritable {
     TooLarge { bytes: usize, limit: usize },
 }
 
-/// Encodes the records as appends, within a producer's transaction if one is given. There is more than one append only
-/// if the records exceed a segment.
+/// Encodes the records as batches, which are transactional if `transaction` is given. Returns one buffer per log
+/// append. There are several buffers only if the batches might not fit into one segment.
 pub(super) fn encode<R: Record>(
     records: &[R],
     transaction: Option<TransactionalProducer>,
@@ -108,7 +108,7 @@ fn empty(compression: Compression, transaction: Option<TransactionalProducer>) -
     }
 }
 
-/// The log sets the base offset and the leader epoch.
+/// Builds the batch with a placeholder base offset and leader epoch, which the log overwrites on append.
 fn finish(batch: &BatchBuilder) -> Bytes {
     batch.build(0, LeaderEpoch::NONE)
 }

@@ -13,8 +13,8 @@ use raftsman_replica::{
 
 /// The operations that coordinators need from this broker's replicas. Tests substitute their own implementation.
 pub(crate) trait CoordinatorLog: Send + Sync + 'static {
-    /// Appends one batch to the log. Fails unless this broker leads the partition in `leader_epoch` and there are
-    /// enough in-sync replicas for acks=all.
+    /// Appends one or more concatenated batches to the log. Fails unless this broker leads the partition in
+    /// `leader_epoch` and there are enough in-sync replicas for acks=all.
     fn append(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch, batch: Bytes) -> Result<Appended, AppendError>;
 
     /// Appends the marker that ends a producer's transaction, under the same conditions as `append`.
@@ -25,7 +25,7 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
         marker: &TransactionMarker,
     ) -> Result<Appended, AppendError>;
 
-    /// Completes once everything up to `last_offset` is committed, or cannot be committed here.
+    /// Waits until the log is committed through `last_offset`. Fails on timeout or if this broker loses the leadership.
     fn committed(
         &self,
         at: TopicIdPartition,

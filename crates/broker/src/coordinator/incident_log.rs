@@ -48,7 +48,7 @@ impl From<Incident> for Line {
     }
 }
 
-/// Keeps thousands of similar incidents from flooding the log.
+/// Rate-limits the coordinators' log messages about events such as rebalances, and summarizes the suppressed messages.
 #[derive(Debug, Default)]
 pub(super) struct IncidentLog {
     windows: BTreeMap<&'static str, Window>,

@@ -39,7 +39,8 @@ pub(super) enum LoadError {
     Stopping,
 }
 
-/// Loads a shard from its log and activates it. Stops early if the shard is retired.
+/// Rebuilds the coordinator state of one partition (a shard) from its log, and starts serving it. Retries until the
+/// load succeeds or the shard is retired, for example because leadership moved.
 pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
     let started = Instant::now();
     while !driver.is_retired() {
@@ -138,7 +139,7 @@ pub(super) fn read_all<M: Machine>(
     Ok(replayer.finish())
 }
 
-/// Checks that the coordinator of an internal topic understands a record, as loading would read it.
+/// Checks that a record of a coordinator's internal topic can be decoded when its partition is loaded.
 ///
 /// # Errors
 /// The reason why loading would leave the record out.

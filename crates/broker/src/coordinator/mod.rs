@@ -1,10 +1,11 @@
-//! Runs coordinators: a shard for each partition of their topics that this broker leads. Their rules are in
-//! [`raftsman_coordinator`]; this module provides the logs, time and tasks.
+//! Runs the group, transaction and share coordinators. Each has one state machine, called a shard, per partition of its
+//! internal topic that this broker leads. The state machines are in [`raftsman_coordinator`]; this module provides
+//! their logs, clock and tasks.
 //!
-//! A request steps its shard immediately, under the shard's lock, on the thread it came in on.
-//! Besides that there is one task for all timers, one for each shard that is being loaded, one for
-//! each shard with uncommitted records, and one for each request to another broker. Idle partitions
-//! cost nothing. `shell` starts these tasks; in a simulation `stepped` takes their place.
+//! A request is applied to its shard directly on the calling thread, under the shard's lock. There is one background
+//! task for all timers, one for each shard that is being loaded, one for each shard with uncommitted records, and one
+//! for each request to another broker. Idle partitions need no task. `shell` spawns these tasks, and `stepped` replaces
+//! them in simulations.
 //!
 //! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`,
 //! `loader`.

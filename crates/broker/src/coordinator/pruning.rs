@@ -17,9 +17,9 @@ use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use super::{RequestContext, SHARE_STATE_TOPIC};
 
-/// The pause between two rounds.
+/// The interval between pruning rounds, in which the rewritten states reach the disks before old records are deleted.
 const INTERVAL: Duration = Duration::from_secs(60);
-/// How many states are written at a time.
+/// The maximum number of share-partition states that are rewritten concurrently.
 const MAX_WRITES: usize = 256;
 
 type Driver = Arc<ShardDriver<ShareState>>;
@@ -36,7 +36,8 @@ pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
     }
 }
 
-/// Deletes the records that the previous round made obsolete. Returns what the next round may delete.
+/// Runs one pruning round: deletes the records that the previous round made obsolete, then rewrites the states where
+/// needed. Returns what the next round may delete.
 pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> Obsolete {
     let mut next = Obsolete::new();
     let config = runtime.image().topic_config(SHARE_STATE_TOPIC, None, &StaticSettings::default());

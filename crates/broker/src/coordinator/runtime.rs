@@ -23,7 +23,7 @@ use super::{CoordinatorLog, RequestContext, moves};
 
 /// How many partitions are loaded at a time.
 const MAX_CONCURRENT_LOADS: usize = 2;
-/// How long requests wait for a partition that is being created, or has no leader.
+/// How long a request waits if the coordinator's internal topic does not exist yet, or its partition has no leader.
 const CREATION_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits for this broker to become the coordinator. A client may learn of the election before the
 /// broker does.
@@ -34,8 +34,8 @@ pub(super) const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
 /// The error for requests that timed out. Their writes may still be committed, and they are safe to retry.
 pub(super) const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
-/// Performs a state machine's call, and returns a result even if the other broker is unreachable. The epoch is the
-/// leader epoch of the shard's partition.
+/// A function that performs a coordinator's call to another service, such as writing transaction markers. Failures are
+/// part of the result. The epoch is the leader epoch of the calling shard's partition.
 pub(super) type CallSender<M> =
     dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
@@ -63,7 +63,7 @@ pub(super) struct Runtime<M: Machine> {
 /// The settings of a coordinator runtime, apart from those of its state machine.
 pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
-    /// The timeout for responses that wait only for commits.
+    /// How long a request waits for the coordinator's records to be committed.
     pub response_timeout: Duration,
     /// `message.max.bytes` from `server.properties`. The topic's configuration may override it.
     pub message_max_bytes: usize,
@@ -226,7 +226,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// The timeout for responses that wait only for commits.
+    /// How long a request waits for the coordinator's records to be committed.
     pub fn response_timeout(&self) -> Duration {
         self.response_timeout
     }

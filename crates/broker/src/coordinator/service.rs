@@ -73,7 +73,7 @@ impl CoordinatorService {
         CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
     }
 
-    /// Creates a coordinator on any [`CoordinatorLog`], with its tasks on `tokio`.
+    /// Creates a group coordinator that stores its records in `log`. Its tasks run on `tokio`.
     pub(super) fn over(
         log: Arc<dyn CoordinatorLog>,
         machine: CoordinatorConfig,

@@ -23,7 +23,7 @@ use raftsman_replica::{AppendError, TransactionMarker};
 
 /// How long one wait for a commit lasts. Then the driver checks whether this broker still leads.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
-/// The backoff after a commit has timed out or lacked in-sync replicas.
+/// The backoff before waiting for a commit again, after a timeout or because there were too few in-sync replicas.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
 
 /// The machine's reply, or an error of the coordinator itself.
@@ -45,7 +45,8 @@ struct Inner<M: Machine> {
     /// The last write that is in the log and not known to be committed.
     uncommitted: Option<Uncommitted>,
     is_committing: bool,
-    /// Incremented each time the shard is dropped, because a reloaded shard numbers its writes from 1 again.
+    /// Identifies the current load of the shard, so that commits and call results from before a reload are ignored.
+    /// Write IDs alone are ambiguous, because a reloaded shard numbers its writes from 1 again.
     incarnation: u64,
 }
 

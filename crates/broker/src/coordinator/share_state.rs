@@ -17,12 +17,12 @@ use super::{RequestContext, pruning, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
-/// The backoff between requests to a coordinator. A metadata update ends the backoff early.
+/// The backoff before a request to a share coordinator is retried. A metadata update ends the backoff early.
 const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 /// How many partitions of a group are initialized at a time.
 const MAX_INITIALIZING: usize = 256;
 
-/// The share coordinator of this broker, and its client for those of other brokers. Cheap to clone.
+/// This broker's share coordinator. It also routes requests to other brokers' share coordinators. Cheap to clone.
 #[derive(Clone)]
 pub struct ShareStateService {
     runtime: Arc<Runtime<ShareState>>,

@@ -13,7 +13,7 @@ use super::shard_driver::ShardDriver;
 
 /// Runs the background work of shards: as tasks, or step by step in a simulation.
 pub(super) enum Shell<M: Machine> {
-    /// Tasks on this runtime read logs, wait for commits, keep time and ask other brokers.
+    /// Production: loads, waits for commits and calls to other services run as tasks on this Tokio runtime.
     Running(Handle, Arc<CallSender<M>>),
     /// Work is queued until a simulation runs it through [`stepped`](super::stepped).
     Stepped(Box<Mutex<PendingWork<M>>>),

@@ -72,7 +72,7 @@ enum CommitStage {
     Ended,
 }
 
-/// A shard's call that has no result yet.
+/// A shard's call to another service. The simulation performs it and passes the result back to the coordinator.
 pub struct PendingCall<M: Machine>(OpenCall<M>);
 
 impl<M: Machine> PendingCall<M> {

@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 use super::runtime::Runtime;
 
-/// Wakes one task for the earliest deadline of all shards.
+/// Schedules the timer task that a coordinator's shards share, so that it wakes at their earliest deadline.
 pub(super) struct Timer {
     /// When the task wakes next, in milliseconds of the runtime's clock.
     wakes_at_ms: AtomicU64,

@@ -27,11 +27,10 @@ const COORDINATOR_MOVE_WAIT: Duration = Duration::from_secs(3);
 /// How long Produce and TxnOffsetCommit wait for the producer's previous transaction to end, including the time that
 /// the coordinator itself waits.
 const TRANSACTION_END_WAIT: Duration = Duration::from_secs(1);
-/// The backoff between requests to a coordinator. A metadata update ends the backoff early.
+/// The backoff before retrying a request to a transaction coordinator. A metadata update ends the backoff early.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
-/// The transaction coordinator of this broker, and its client for those of other brokers. Cheap to
-/// clone.
+/// This broker's transaction coordinator. It also routes partition verifications to other brokers. Cheap to clone.
 #[derive(Clone)]
 pub struct TransactionService {
     runtime: Arc<Runtime<Transactions>>,
@@ -48,7 +47,7 @@ pub struct TransactionService {
 pub struct TransactionOverview {
     /// Transactions that their producers have neither committed nor aborted.
     pub open: u64,
-    /// Transactions that wait for markers.
+    /// Transactions that are being committed or aborted, but whose markers are not all written yet.
     pub ending: u64,
     /// The age of the oldest open or ending transaction.
     pub oldest: Duration,

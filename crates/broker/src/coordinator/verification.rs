@@ -4,9 +4,9 @@ use std::sync::{Arc, Weak};
 
 use raftsman_types::ProducerId;
 
-/// A pending check with a transaction's coordinator that a partition belongs to the transaction.
-/// Its result is void if a marker ends the transaction in the partition meanwhile, because anything
-/// written after that would stay open forever (KIP-890).
+/// Guards a transactional offset commit against the transaction ending while the transaction coordinator verifies it
+/// (KIP-890). If the producer's marker reaches the partition first, the guard becomes void and the commit is rejected,
+/// because it would cause a hanging transaction.
 #[derive(Debug, Clone)]
 pub struct Verification {
     is_void: Arc<AtomicBool>,

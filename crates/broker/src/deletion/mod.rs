@@ -33,7 +33,8 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
-/// A broker's deletion status and its guarded object storage.
+/// A broker's safeguards against unsafe deletion: whether deletion is suspended, and the object storage wrapper that
+/// checks for a second writer.
 #[derive(Default)]
 pub struct Deletion {
     pub status: Arc<DeletionStatus>,

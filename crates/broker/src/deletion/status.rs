@@ -38,7 +38,8 @@ impl Cause {
     }
 }
 
-/// A deletion suspension on any node of the cluster. The message says what was observed and how to fix it.
+/// One reason why deletion is suspended somewhere in the cluster, as shown to operators. The message says what was
+/// observed and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub cause: Cause,
@@ -51,7 +52,7 @@ pub struct Finding {
 pub struct DeletionStatus {
     node_id: BrokerId,
     state: RwLock<State>,
-    /// The content last written to the log directories. Locked during a write.
+    /// What was last written to the log directories, to skip unchanged writes. The lock also serializes the writes.
     stored: Mutex<StoredPosition>,
     changed: Notify,
 }
@@ -60,7 +61,7 @@ pub struct DeletionStatus {
 struct State {
     /// The positions read from the log directories at startup, to compare with the first metadata image.
     found: Vec<Result<StoredPosition, String>>,
-    /// The cluster ID and position of the last image.
+    /// The cluster ID and metadata position of the newest metadata image that this broker has seen.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
     /// The latest wall-clock time that a majority of nodes agreed on, and when this broker received it.

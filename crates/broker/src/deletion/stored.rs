@@ -1,4 +1,4 @@
-//! The format of the file with a broker's metadata position and the suspensions.
+//! The file in each log directory that keeps the broker's metadata position and deletion suspensions across restarts.
 
 use std::path::{Path, PathBuf};
 

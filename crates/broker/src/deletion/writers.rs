@@ -1,4 +1,5 @@
-//! Guards object storage with a check for a second writer. [`WriterMarker`] has the rules.
+//! Prevents the deletion of objects while a second writer, such as a copy of this cluster, uses the same object
+//! storage. Each broker announces itself there with a [`WriterMarker`].
 //!
 //! This broker writes its marker before any object, and lists the markers again before each deletion. So a broker that
 //! has seen an object from a copy of the cluster also sees the copy's marker.
@@ -37,7 +38,7 @@ pub(super) struct GuardedBucket {
     metadata: MetadataCache,
     interval: Duration,
     session_timeout: Duration,
-    /// See [`WriterMarker::storage`].
+    /// A checksum of a log directory's inode and path, to recognize a copied disk. See [`WriterMarker::storage`].
     storage: u32,
     has_backups: bool,
     is_marked: AtomicBool,
@@ -50,7 +51,7 @@ pub(super) struct GuardedBucket {
 struct Checks {
     /// When the last check began, and its outcome.
     last: Option<(Instant, Result<Checked, BucketError>)>,
-    /// The IDs of the writer markers that had this broker's ID when the markers were first listed.
+    /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
     /// For each writer whose marker shows newer metadata than this broker has, when that was first seen.
     ahead_since: BTreeMap<IncarnationId, Instant>,
@@ -60,8 +61,8 @@ struct Checks {
 struct Checked {
     /// Whether every marker is known to be this cluster's.
     is_sole_writer: bool,
-    /// Whether this broker's marker is stored. A failure does not block deletions, because full object storage rejects
-    /// the marker and only deletions free space.
+    /// The result of storing this broker's marker, or `Ok` if no write was needed. A failure does not block deletions,
+    /// because full object storage rejects the marker and only deletions free space.
     marked: Result<(), BucketError>,
 }
 
@@ -127,8 +128,8 @@ impl GuardedBucket {
         Ok(keys.iter().filter_map(|key| WriterMarker::parse(key)).collect())
     }
 
-    /// Checks for a second writer, or reuses the result of a check that began after this call. `is_current` says that
-    /// this broker is known to be in contact with the controllers.
+    /// Checks object storage for a second writer. `is_current` means that this broker is known to be in contact with
+    /// the controllers. If it is false, the result of a check that began while this call waited is reused.
     async fn check(&self, is_current: bool) -> Result<Checked, BucketError> {
         let requested = Instant::now();
         let mut checks = self.checks.lock().await;
@@ -245,7 +246,7 @@ impl GuardedBucket {
     }
 }
 
-/// Whether the metadata refers to object storage, which it does before the first object is written.
+/// Whether this cluster may have tiered data. The metadata records a remote log before its first object is written.
 fn has_objects(image: &MetadataImage) -> bool {
     !image.remote_logs.is_empty()
         || !image.abandoned_prefixes.is_empty()

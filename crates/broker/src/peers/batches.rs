@@ -12,8 +12,8 @@ use tokio::sync::oneshot;
 
 use super::Peers;
 
-/// After this time a request is considered slow and no longer blocks the next one, because it may be waiting for the
-/// followers of a single partition.
+/// How long a request in flight holds back the next batch for the same broker. After that, the request counts as slow
+/// and the next batch is sent, so that one partition with lagging followers does not delay the others.
 const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_millis(10);
 /// The maximum number of slow requests in flight to one broker.
 const MAX_SLOW: usize = 4;
@@ -36,7 +36,8 @@ pub(crate) trait BatchItem: Sized + Send + Sync + 'static {
 /// The items of one request, and the channels for their results.
 type Together<I> = (Vec<I>, Vec<oneshot::Sender<<I as BatchItem>::Output>>);
 
-/// Batches the items for each broker while a request to that broker is in flight.
+/// Combines operations for the same broker into one request. Items that arrive while a request is in flight are queued
+/// and sent together in the next one.
 pub(crate) struct Batches<I: BatchItem> {
     peers: Peers,
     tokio: Handle,

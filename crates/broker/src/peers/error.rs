@@ -26,7 +26,7 @@ pub enum PeerError {
 }
 
 impl PeerError {
-    /// The Kafka error code. Only an encoding failure is permanent.
+    /// The Kafka error code to report for this failure.
     pub fn code(&self) -> ErrorCode {
         match self {
             PeerError::Unsupported { .. } => ErrorCode::UnsupportedVersion,

@@ -16,7 +16,7 @@ use super::batches::BatchItem;
 
 /// The WriteTxnMarkers version that carries the transaction version (KIP-1228).
 const VERSION: i16 = 2;
-/// How long a broker may take to commit markers before the request is retried.
+/// The timeout of a WriteTxnMarkers request, which includes the time to replicate the markers.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A marker that ends a producer's transaction in partitions that have the same leader.

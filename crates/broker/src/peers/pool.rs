@@ -27,7 +27,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Creates a pool that connects on first use. [`Peers::publish`] provides the addresses.
+    /// Creates a pool that connects on first use. It takes broker addresses from the image given to [`Peers::publish`].
     pub fn new(own_id: BrokerId, security: Security) -> Peers {
         Peers { own_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
     }

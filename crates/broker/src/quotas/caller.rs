@@ -50,7 +50,7 @@ impl CallerQuotas {
         quota.space(node.now()).map(|space| (space as usize).max(1)).map_err(|pause| node.record_throttle(quota, pause))
     }
 
-    /// Counts records that a fetch has read.
+    /// Charges the bytes that a fetch has read to the fetch quota.
     ///
     /// # Errors
     /// Other fetches have exhausted the quota meanwhile. The records are not counted and must not be sent.

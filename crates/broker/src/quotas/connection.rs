@@ -7,12 +7,13 @@ use super::caller::CallerQuotas;
 use super::node::ClientQuotas;
 use crate::peers::{is_of_broker, without_incarnation};
 
-/// Remembers the quotas of a connection's last request.
+/// A connection's cache of its client's quotas, which avoids a metadata lookup for each request.
 pub(crate) struct ConnectionQuotas {
     node: Arc<ClientQuotas>,
     /// Whether the connection is on the inter-broker listener.
     may_be_broker: bool,
-    /// Whether a request on this connection has used the client ID prefix of brokers.
+    /// Whether a request on this connection has already claimed to be from a broker, by its client ID prefix. Only the
+    /// first claim is checked against `connection_creation_rate`.
     has_claimed: bool,
     last: Option<(u64, Caller, CallerQuotas)>,
 }
@@ -22,7 +23,7 @@ impl ConnectionQuotas {
         ConnectionQuotas { node, may_be_broker, has_claimed: false, last: None }
     }
 
-    /// The quotas of a request's caller. Other brokers have none.
+    /// Returns the quotas that apply to a request's caller. Requests from other brokers are unlimited.
     ///
     /// # Errors
     /// The client is not a broker, but used a broker's client ID prefix to bypass `connection_creation_rate`.

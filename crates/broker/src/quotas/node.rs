@@ -7,7 +7,7 @@ use raftsman_types::{Caller, MonotonicTime};
 
 use crate::cluster::MetadataCache;
 
-/// The longest time for which a new connection is held back.
+/// The maximum throttle time for a new connection whose IP address exceeds `connection_creation_rate`.
 const MAX_CONNECTION_PAUSE: Duration = Duration::from_secs(1);
 
 /// The quota usage of all clients of this broker.
@@ -22,12 +22,12 @@ impl ClientQuotas {
         ClientQuotas { metadata, meters: Meters::new(window), started: Instant::now() }
     }
 
-    /// The clients that were throttled last, for metrics.
+    /// The most recently throttled clients, for metrics.
     pub fn throttled(&self) -> Vec<Throttled> {
         self.meters.throttled(self.now())
     }
 
-    /// Counts a new connection.
+    /// Charges a new connection to the `connection_creation_rate` quota of its IP address.
     ///
     /// # Errors
     /// The throttle time, if the address exceeds its quota. The connection was not counted.

@@ -15,8 +15,8 @@ use tokio::time::{Instant, timeout};
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// After this long without refresh requests, the task long-polls the leader. Each refresh request cancels the long
-/// poll, so the delay avoids one cancellation per request in a burst.
+/// How long the caught-up task waits before it long-polls the leader of `_schemas`. A refresh request cancels the poll,
+/// so without this delay a burst of requests would start and cancel one poll each.
 const QUIET: Duration = Duration::from_millis(20);
 /// The registry is reloaded if the leader of `_schemas` has not responded for this long, because compaction may have
 /// removed tombstones that this broker has not seen.

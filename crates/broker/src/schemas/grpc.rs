@@ -18,10 +18,10 @@ use super::leader::{self, ChangeError, READ_WAIT};
 use super::topic::Location;
 use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 
-/// The time after which a frozen or unreachable leader is detected.
+/// How long the leader of `_schemas` may be unresponsive before the connection to it is considered dead.
 const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
-/// The connection to the leader.
+/// The cached gRPC connection to the leader of `_schemas`.
 pub(super) struct Link {
     address: String,
     channel: Channel,
@@ -59,7 +59,7 @@ impl SchemaService {
         request: &RestRequest,
     ) -> Result<Response, ChangeError> {
         if leader == self.0.config.node_id {
-            // Spawn a task, because panics are caught on the caller's thread, and a panic in an append must be fatal.
+            // Run the change in its own task: a panic in an append must be fatal, but the caller would catch it.
             let service = self.clone();
             let caller = caller.clone();
             let request = request.clone();

@@ -37,7 +37,8 @@ pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> ones
     receiver
 }
 
-/// Parses and caches a large schema for validation. Errors are reported later, when the schema is used.
+/// Starts parsing and caching a large schema on the dedicated thread, ahead of validation. Returns `None` if the schema
+/// is small or already cached. Errors are reported later, when the schema is used.
 pub fn prepare(registry: &Registry, version: &Version) -> Option<oneshot::Receiver<Option<Arc<Schema>>>> {
     // Skip the queue if the schema is small or cached, so that the producer does not wait behind other jobs.
     let is_needed = registry.is_large(version) && !registry.is_prepared(version);

@@ -1,4 +1,4 @@
-//! What the leader of `_schemas` does for all brokers: it reads the log, and decides what is written.
+//! The schema registry's leader side. The leader of `_schemas` serves that log to all brokers and writes all changes.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::topic::{self, Location};
 use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 
-/// How long a read waits for new records.
+/// How long a long poll of `_schemas` waits for new records.
 pub(super) const READ_WAIT: Duration = Duration::from_secs(30);
 const READ_BYTES: usize = 1 << 20;
 /// The timestamps with which ListOffsets asks for the end and the start of a log.
@@ -26,7 +26,7 @@ const EARLIEST: i64 = -2;
 #[derive(Debug)]
 pub(super) enum ChangeError {
     NotWritten(String),
-    /// The change's records may be committed, now or later.
+    /// The outcome is unknown: the change's records may have been committed, or may be committed later.
     Unknown(String),
 }
 

@@ -37,9 +37,9 @@ use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::quotas::ClientQuotas;
 
-/// How long a caller waits for a leader: long enough for an election after a node is killed.
+/// How long a request waits for the leader of `_schemas`. It is long enough for a failover after a broker crash.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause after a failure, unless the metadata changes earlier.
+/// The backoff after a failed read or write of `_schemas`. A metadata update ends the backoff early.
 const RETRY: Duration = Duration::from_millis(200);
 
 /// Creates a topic as this node. Returns the reason if that fails.
@@ -81,7 +81,8 @@ struct Shared {
     create_topic: OwnTopicCreator,
     runtime: Handle,
     following: Once,
-    /// Counts the calls of [`SchemaService::fresh`].
+    /// The sequence number of the latest refresh request. [`SchemaService::fresh`] increments it to make the follower
+    /// task catch up with the leader.
     refresh_requests: watch::Sender<u64>,
     progress: watch::Sender<follower::Progress>,
     link: Mutex<Option<grpc::Link>>,
@@ -128,7 +129,7 @@ impl SchemaService {
         }))
     }
 
-    /// Follows `_schemas` from now on, until the broker stops.
+    /// Starts the task that keeps this broker's copy of the registry up to date, unless it is already running.
     pub fn follow(&self) {
         self.0.following.call_once(|| drop(self.0.runtime.spawn(boxed(follower::run(self.clone())))));
     }

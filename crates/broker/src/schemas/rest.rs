@@ -31,7 +31,7 @@ pub struct RestRequest {
     pub path: String,
     pub query: String,
     pub body: Bytes,
-    /// Whether the client accepts response fields that break older clients.
+    /// Whether the client has opted in to additional response fields, which older clients cannot parse.
     pub extended: bool,
 }
 

@@ -9,8 +9,9 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
-/// The feature by which a broker announces in its registration that it has a registry listener. Older controllers store
-/// it too, because all releases store unknown feature names. The only level is 0, so the feature cannot be finalized.
+/// The feature (name, minimum and maximum level) that a broker registers if it serves the schema registry, so that all
+/// brokers protect `_schemas`. Older controllers store it too, because all releases store unknown feature names. The
+/// only level is 0, so the feature cannot be finalized.
 pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
 
 /// The partition of `_schemas`, and its leader.
@@ -38,8 +39,8 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// If `name` is the built-in registry's topic, returns a broker that serves the registry. Clients may then neither
-/// write to the topic nor delete it. Stopped brokers are included, because they may return.
+/// Checks whether topic `name` is protected from client writes and deletion, because the built-in registry owns it. If
+/// so, returns a broker that serves the registry. Stopped brokers are included, because they may return.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;

@@ -32,12 +32,14 @@ pub const MAX_TIME: Duration = Duration::from_secs(5);
 /// One use of a schema in a topic. The `usize` is 0 for record keys and 1 for record values.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
-/// The schemas known to be registered under the required subjects, in one revision of the registry.
+/// A connection's cache of the schemas that are registered under the subjects that their topics require. It is valid
+/// for one revision of the registry.
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,
-    /// Each use of a schema with its selector: the first bytes of a payload, which choose a Protobuf message or a
-    /// branch of an Avro union. The selector is empty if the subject does not depend on that choice.
+    /// The schema uses that passed the subject check, each with a selector. A selector is the payload prefix that
+    /// determines the record name: Protobuf message indexes or an Avro union branch. It is empty if the subject is the
+    /// same for every payload.
     uses: BTreeSet<(Use, Vec<u8>)>,
 }
 
@@ -50,7 +52,8 @@ impl KnownSchemas {
         }
     }
 
-    /// The selector that matches a key or value. `None` if its schema is not known to have the required subject.
+    /// Looks up a record's key or value in the cache. Returns the cached selector that its payload starts with, or
+    /// `None` if the subject still has to be checked against the registry.
     fn selector(&self, used: Use, framed: &Framed<'_>) -> Option<&[u8]> {
         if self.uses.contains(&(used, Vec::new())) {
             return Some(&[]);
@@ -74,15 +77,17 @@ fn parts<'a>(rules: SchemaValidation, record: &RecordView<'a>) -> [(Part, Option
     [(Part::Key, rules.keys.zip(record.key)), (Part::Value, rules.values.zip(record.value))]
 }
 
-/// Finds out whether all records of a batch have known schemas. It decodes no payload.
+/// The fast path of schema validation: checks that a batch uses only schemas in the connection's [`KnownSchemas`],
+/// without searching the registry or decoding payloads.
 pub struct QuickCheck<'a> {
     /// The connection's cached schemas, or `None` if the registry has changed since they were cached.
     known: Option<&'a KnownSchemas>,
     topic: TopicId,
     rules: SchemaValidation,
-    /// The schema of the last key and of the last value, with its selector.
+    /// The most recent cache hit for keys (index 0) and values (index 1), which saves a lookup for the next record.
     last: [Option<(SchemaId, &'a [u8])>; 2],
-    /// For keys and for values, the last prefix (magic byte and schema ID) that is valid with any payload.
+    /// The magic byte and schema ID of the last accepted key (index 0) and value (index 1) whose subject does not
+    /// depend on the payload. Later records with the same five bytes need no lookup.
     prefixes: [Option<[u8; 5]>; 2],
     pub has_passed: bool,
 }
@@ -176,7 +181,8 @@ pub enum Fault {
     TooSlow,
 }
 
-/// Performs all validation that a topic's settings require.
+/// The slow path of schema validation: checks a batch's schemas against the registry, and decodes the payloads if the
+/// topic requires it.
 pub struct FullCheck<'a> {
     registry: &'a Registry,
     topic: (TopicId, &'a str),
@@ -184,7 +190,7 @@ pub struct FullCheck<'a> {
     deadline: Instant,
     index: i32,
     found: KnownSchemas,
-    /// The schema of the last key and of the last value that were decoded.
+    /// The most recently parsed schema for keys (index 0) and values (index 1), kept for the following records.
     parsed: [Option<(SchemaId, Arc<Schema>)>; 2],
     violation: Option<Violation>,
 }

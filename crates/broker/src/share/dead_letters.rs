@@ -30,13 +30,14 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a newly created topic to appear in the metadata.
 const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
-/// The approximate size of each read and write.
+/// The approximate size limit for one read of original records, and for one batch written to the dead-letter topic.
 const PORTION_BYTES: usize = 1 << 20;
 
 /// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
     node_id: BrokerId,
-    /// This field and the next two come from `server.properties`. Dynamic configs override them.
+    /// The required prefix of dead-letter topic names. Like the next two fields, it holds the value from
+    /// `server.properties`, which a dynamic config may override.
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
@@ -226,7 +227,8 @@ impl Driver {
         }
     }
 
-    /// A batch of dead letters, where it goes, and the offset of the last record in it.
+    /// Builds the next batch of dead letters. Returns its destination, the batch, and the last offset of the source
+    /// partition that it covers.
     async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), DeadLetterError> {
         let topics = &self.shared.dead_letters;
         let to = topics.destination(&self.key.group, self.at.partition).await?;

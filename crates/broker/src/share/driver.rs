@@ -34,7 +34,8 @@ pub(super) struct Shared {
     pub tokio: Handle,
 }
 
-/// Drives one group's state machine for one partition, in one leader epoch.
+/// A share-partition on its leader, for one leader epoch. The driver runs the state machine that tracks the group's
+/// in-flight records, and persists the changes through the share coordinator.
 pub(crate) struct Driver {
     pub(super) shared: Arc<Shared>,
     pub(super) at: TopicIdPartition,
@@ -48,13 +49,13 @@ pub(crate) struct Driver {
 
 struct Inner {
     kept: KeptPartition,
-    /// Whether a task writes dead letters.
+    /// Whether the task that writes to the dead-letter queue is running.
     is_archiving: bool,
-    /// Whether this driver has ended. Its successor loads the stored state.
+    /// Whether this driver was unloaded while idle. It then persists nothing more, because a new driver takes over.
     has_ended: bool,
     /// The members to wake when records become available. A fetch adds its member, and a wake-up removes all members.
     waiting: HashMap<Str, DataWaker>,
-    /// The group's limits at the last fetch.
+    /// The group's limits on record locks and delivery attempts, as of the last fetch.
     limits: Limits,
 }
 
@@ -230,7 +231,8 @@ impl Driver {
         }
     }
 
-    /// The request that stores the whole state, if it has changed.
+    /// Returns the sequence number of the latest change and a request that persists the whole state, or `None` if
+    /// everything is stored already.
     fn next_write(&self) -> Option<(u64, Request)> {
         let write = self.inner.lock().kept.next_write();
         write.map(|(changes, change)| (changes, Request { key: self.key.clone(), action: Action::Write(change) }))

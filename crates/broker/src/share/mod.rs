@@ -52,7 +52,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
-/// The share groups' state of the partitions that this broker leads. Cheap to clone.
+/// Manages this broker's share sessions and the share-partitions that it leads. Cheap to clone.
 #[derive(Clone)]
 pub struct ShareService(Arc<Inner>);
 
@@ -68,7 +68,7 @@ struct Slots {
     swept: Instant,
 }
 
-/// The driver for one leader epoch, loaded by the first request that needs it.
+/// The cache entry of a share-partition in one leader epoch. The first request that needs the driver loads it.
 #[derive(Clone)]
 struct Slot {
     leader_epoch: LeaderEpoch,

@@ -11,8 +11,8 @@ use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 use super::{Driver, ShareGroupSettings};
 use crate::reserved_read::read_reserved;
 
-/// How often a fetch skips deleted or aborted records and reads again, before other partitions get
-/// their turn.
+/// The maximum number of attempts to acquire records from one partition before a share fetch moves on to the next. An
+/// attempt is repeated if it finds nothing to deliver, such as only deleted or aborted records.
 const MAX_READ_ATTEMPTS: usize = 10;
 /// The size of a fetch's first read, which is used to estimate the record size.
 const FIRST_READ: usize = 16 * 1024;
@@ -51,7 +51,7 @@ impl AcquiredBatches {
 struct Reading {
     /// The offset of the next read.
     next: Offset,
-    /// The number of offsets with visible records to read. `seen` counts those read so far.
+    /// How many offsets to read, excluding aborted batches. Reading stops when `seen` reaches this number.
     wanted: usize,
     seen: usize,
     max_bytes: usize,
@@ -66,7 +66,7 @@ struct Reading {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stop {
-    /// The group may read no further batch yet.
+    /// No more records are readable now, usually because the high watermark or last stable offset was reached.
     End,
     /// The next batch does not fit into the response.
     Full,
@@ -238,8 +238,8 @@ pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
 }
 
-/// Describes a batch for acquisition. Records of aborted transactions are visible only to groups
-/// that read uncommitted ones. Markers stay visible; clients acknowledge them as gaps.
+/// Returns a batch's offset range and whether it may be delivered. Under `read_committed`, batches of aborted
+/// transactions may not. Transaction markers are delivered, and clients acknowledge them as gaps.
 pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;

@@ -24,7 +24,7 @@ pub(crate) struct SessionPartitions {
     due: VecDeque<u32>,
     timers: BTreeSet<(Instant, u32)>,
     waiter: DataWaiter,
-    /// The group's settings and the ACLs at the last fetch.
+    /// The group's settings and the ACLs at the last fetch. If either changes, all partitions are read again.
     terms: Option<(ShareGroupSettings, Acls)>,
 }
 

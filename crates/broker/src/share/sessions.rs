@@ -38,7 +38,7 @@ struct Session<P> {
     /// The epoch of the member's next request.
     epoch: i32,
     partitions: P,
-    /// The group's limits at the member's last request.
+    /// The group's limits as of the member's last request, needed to release its records when the session ends.
     limits: Limits,
 }
 

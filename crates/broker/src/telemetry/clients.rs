@@ -36,8 +36,9 @@ pub struct ReportingClient {
 }
 
 impl ReportingClient {
-    /// The instance ID to assign to a new client. librdkafka prints a line to standard error when it gets an ID, so it
-    /// gets none until a subscription matches. The Java client requires an ID.
+    /// Returns the instance ID to assign to a new client. librdkafka gets the zero ID until a subscription matches,
+    /// because it prints a line to standard error for a real ID. Other clients always get a real ID, which the Java
+    /// client requires.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
         let is_librdkafka = self.software_name.starts_with("confluent-kafka-")
             || [&self.software_name, &self.software_version].iter().any(|text| text.contains("rdkafka"));

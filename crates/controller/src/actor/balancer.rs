@@ -7,7 +7,7 @@ use crate::decide::{MAX_CONCURRENT_MOVES, ProposedMove, moves_under_way, setting
 
 /// The interval between balancer steps while replicas are moving.
 const STEP_INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a plan that found nothing to move.
+/// How long the balancer waits before it plans again, if the last plan found nothing to move.
 const IDLE_PLAN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Schedules the balancer's steps. `decide` chooses the moves.
@@ -22,8 +22,8 @@ pub(super) enum BalancerStep {
     Wait,
     /// Plan the next moves.
     Plan,
-    /// Let `decide` clean up: the balancer was switched off, or server.properties has balancer settings
-    /// that are not yet dynamic cluster settings.
+    /// Update the balancer's dynamic settings without planning new moves. This is needed if the balancer was disabled
+    /// during moves, or if settings from server.properties have yet to be stored in the metadata.
     CleanUp,
 }
 

@@ -11,7 +11,8 @@ use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
 use crate::decide::{self, BrokerReference, DecisionContext, Outcome, Reply, Request, RequestError};
 
 impl<R: Rng> Actor<R> {
-    /// Decides requests and proposes entries as far as possible.
+    /// Proposes this controller's activation if it is due. Once active, decides queued requests until the pipeline is
+    /// full, and proposes the next entry to Raft if none is in flight.
     pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if let Phase::Waiting(at) = self.phase
             && now >= at

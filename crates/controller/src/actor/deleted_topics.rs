@@ -8,7 +8,8 @@ use rand::Rng;
 use super::Actor;
 use super::pipeline::Internal;
 
-/// How often expiry is checked. Expiry times are wall-clock times, which can jump, so no exact timer is set.
+/// How often the controller looks for deleted topics whose undelete period has expired. It polls instead of setting a
+/// timer, because the wall clock can jump.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: Rng> Actor<R> {

@@ -6,7 +6,7 @@ use super::{Audit, Incident};
 use crate::decide::{Controllers, ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
-/// Identifies a request. The driver never uses a number twice.
+/// Matches an `Effect::Reply` to its `Event::Request`. IDs are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
@@ -77,7 +77,7 @@ pub enum Effect {
     RespondToHeartbeat { stream: StreamId, reply: HeartbeatReply },
     /// End a session stream.
     CloseStream { stream: StreamId },
-    /// Dial a broker and report `SessionEvent::ProbeResult`.
+    /// Open a TCP connection to a broker to check whether it is down, and report `SessionEvent::ProbeResult`.
     Probe { probe: ProbeId, host: Arc<str>, port: u16 },
     /// Plan the balancer's next moves with [`crate::decide::propose_moves`] and report
     /// `Event::MovesPlanned`. Planning may take a second, so run it on another thread.
@@ -85,7 +85,7 @@ pub enum Effect {
     /// Reports that the controller became active or inactive. A controller is active, and handles requests, once its
     /// `Activate` record is applied.
     Active(bool),
-    /// Write a line to the log.
+    /// Write a message for the operator to the server log.
     Report(Incident),
     /// Write a client's changes to the audit log.
     Audit(Audit),

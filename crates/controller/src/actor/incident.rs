@@ -1,5 +1,5 @@
-//! What the active controller writes to the log: one line for each incident, with its cause and
-//! its effect on all partitions.
+//! The active controller's server log messages. Each incident, such as a fenced broker, gets one line with its cause
+//! and the affected partitions.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,7 @@ use crate::heartbeat::Expiry;
 const MAX_NAMED_PARTITIONS: usize = 3;
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
-/// A line for the log.
+/// A server log message that tells the operator about an event in the cluster, such as a fenced broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Incident {
     pub severity: Severity,
@@ -260,7 +260,7 @@ impl fmt::Display for Changes {
     }
 }
 
-/// A number of partitions, and the names of the first ones.
+/// The affected partitions as a log message shows them: the total count, and the first few names.
 #[derive(Debug, Default)]
 struct Partitions {
     count: usize,

@@ -8,7 +8,7 @@ use raftsman_types::MonotonicTime;
 use super::{Effect, Incident, Severity};
 use crate::heartbeat::Sessions;
 
-/// How long a broker that lags may delay the next step.
+/// How long the next batch of leadership transfers waits for a broker that has not applied the previous batch.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tracks the latest step of a large leadership transfer until all brokers have applied that step.

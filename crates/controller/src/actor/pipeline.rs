@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// New records are appended to the last waiting entry until it reaches this size. The limit leaves space for one more
-/// decision's records within 256 KiB, unless that decision is a large change of one topic.
+/// The batch size of metadata log entries: decisions share an entry until it reaches this size. One more decision on
+/// top of that still fits in 256 KiB, unless it is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.

@@ -27,7 +27,7 @@ pub(super) struct Reports {
     generations: BTreeMap<BrokerId, Generations>,
     record_generations_at: Option<MonotonicTime>,
     partitions: BTreeMap<TopicIdPartition, LeaderlessPartition>,
-    /// When the election of each partition is repeated.
+    /// The leaderless partitions, ordered by the time of their next election attempt.
     elections: BTreeSet<(MonotonicTime, TopicIdPartition)>,
 }
 
@@ -91,7 +91,7 @@ impl Reports {
 }
 
 impl<R: Rng> Actor<R> {
-    /// Takes the reports out of a heartbeat, if the sender has its current broker epoch.
+    /// Stores a heartbeat's log summaries and log directory generations, unless its broker epoch is stale.
     pub(super) fn take_reports(&mut self, now: MonotonicTime, heartbeat: &mut Heartbeat) {
         let sender = heartbeat.sender;
         let Some(broker) = self.applied.broker(sender.broker) else { return };

@@ -5,8 +5,8 @@ use super::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 use super::reply::Reply;
 use super::request::Request;
 
-/// A decision: records, split into entries after each of which the image is valid, and the reply
-/// that is sent once they are committed.
+/// The result of deciding a request: the metadata records to write, and the reply to send once they are committed. The
+/// records are grouped into log entries, each of which leaves the metadata consistent.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outcome {
     /// The records of each entry, in order. Empty if nothing changes. The first entry may be merged

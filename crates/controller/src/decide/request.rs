@@ -57,7 +57,7 @@ pub enum Request {
     RebalanceLeaders,
     /// The balancer's next step, with moves that were planned. Requested by the controller itself.
     Balance(Vec<ProposedMove>),
-    /// A client's Kafka request that a broker forwards.
+    /// A client's admin request, forwarded by a broker or sent directly to the controller.
     Forwarded(Box<Forwarded>),
 }
 

@@ -1,9 +1,8 @@
-//! Finds brokers that are much slower than the others, and decides when their demotions end. A pure
-//! state machine.
+//! Finds brokers that are much slower than the others, and decides when their demotions end. A pure state machine.
 //!
-//! Heartbeats carry each broker's own flush time and scheduling delay. Round trips play no part, so a
-//! distant broker is not slow. Once in each round, a broker's median is compared with the other
-//! brokers' medians, so a load or an overloaded host that all of them share demotes nobody.
+//! Heartbeats carry each broker's own flush time and scheduling delay. Network latency is not measured, so a distant
+//! broker does not count as slow. In each one-second round, a broker's median delay is compared with those of the other
+//! brokers, so a slowdown that affects all brokers demotes none.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -18,10 +17,11 @@ use crate::decide::{BrokerReference, why_not_demotable};
 const ROUND: Duration = Duration::from_secs(1);
 /// The number of consecutive slow rounds that demote a broker.
 const SLOW_ROUNDS: u32 = 3;
-/// How many times slower than its peers a broker has to be.
+/// To count as slow, a broker's delay must be at least this multiple of the other brokers' median delay.
 const SLOW_FACTOR: u32 = 5;
-/// A demoted broker is still slow if its delay reaches both half the threshold and this multiple of its
-/// peers' delay, for `UNRECOVERED_ROUNDS` consecutive rounds.
+/// The stricter replacement for `SLOW_FACTOR` while a broker is demoted, which prevents flapping. The broker still
+/// counts as slow if its delay reaches both this multiple of its peers' delay and half of
+/// `broker.demotion.threshold.ms`, for `UNRECOVERED_ROUNDS` consecutive rounds.
 const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
 /// The minimum number of peers that a broker is compared with. A single peer is not enough to establish a normal delay.
@@ -29,16 +29,19 @@ const MIN_PEERS: usize = 2;
 /// How long a peer's median stays valid for comparisons. It has to outlast its round, because a slow flush is reported
 /// later than the peers' fast flushes.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
-/// Rounds without samples do not end a streak of slow rounds, unless the gap is longer than this.
+/// A broker's count of consecutive slow rounds is reset after this long without measurements. Shorter gaps, such as a
+/// few rounds without a flush, do not reset it.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
 const MAX_SAMPLES: usize = 64;
 
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
 const MAX_QUIET_PERIOD_MS: u32 = 640_000;
-/// A demotion within this time after the previous one has ended is a relapse.
+/// If a broker is demoted again within this time after its last demotion ended, it must work normally for twice as long
+/// as before to be restored, up to `MAX_QUIET_PERIOD_MS`.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
 
-/// A process that waits for the CPU also seems to flush slowly, so the CPU is checked first.
+/// The resources that are checked for slowness. The CPU comes first, because a process that waits for the CPU also
+/// seems to flush slowly.
 const RESOURCES: [SlowResource; 2] = [SlowResource::Cpu, SlowResource::Disk];
 
 /// What a broker has measured since its last heartbeat.
@@ -221,8 +224,8 @@ impl Degradation {
         if !is_enabled {
             return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
         }
-        // Check whether a slow broker cannot be demoted. A demoted broker that has recovered must not block that
-        // demotion.
+        // Only one broker or rack can be demoted at a time. If that prevents a slow broker's demotion, demoted brokers
+        // that work normally again are restored before their quiet period ends.
         let is_in_the_way = slow
             .iter()
             .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());

@@ -21,8 +21,8 @@ pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
 pub use sessions::{BrokerPosition, Sessions};
 
-/// How long a broker may take to accept a connection. Connections to a killed container time out
-/// instead of being refused.
+/// The connect timeout of a probe, which checks whether a broker is down. It is needed because connections to a killed
+/// container time out instead of being refused.
 pub const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

@@ -16,7 +16,8 @@ const PROBE_RESULT_TIMEOUT: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.a
 /// How long a stopping broker that has handed over its leaderships waits for other brokers to apply that change.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// How long it may take to commit and respond to the registration of a broker with very many replicas.
+/// Extra time, on top of the session timeout, for a newly registered broker's first heartbeat. Committing the
+/// registration can be slow if the broker has very many replicas.
 const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 
 /// The active controller's sessions with all brokers. Callers pass the committed metadata image to its methods.
@@ -76,8 +77,8 @@ struct Probe {
 }
 
 impl Sessions {
-    /// Starts without sessions. `timeout` is `broker.session.timeout.ms`. Brokers are told this
-    /// controller's `unclean.leader.election.enable`.
+    /// Creates an inactive session tracker. `timeout` is `broker.session.timeout.ms`. `unclean_leader_election` is this
+    /// controller's static `unclean.leader.election.enable`, which heartbeat responses pass on to brokers.
     pub fn new(timeout: Duration, unclean_leader_election: bool) -> Sessions {
         Sessions {
             timeout,
@@ -120,7 +121,8 @@ impl Sessions {
         live.find(|(_, session)| session.metadata_version < version).map(|(id, _)| *id)
     }
 
-    /// Restarts the session of a broker that could not be fenced, so that it expires again without heartbeats.
+    /// Restarts a broker's session after an attempt to fence the broker has failed. Unless a heartbeat arrives, the
+    /// session expires again, which retries the fencing.
     pub fn expire_again(&mut self, now: MonotonicTime, broker: BrokerId) {
         if let Some(session) = self.by_broker.get_mut(&broker) {
             session.has_expired = false;
@@ -198,7 +200,7 @@ impl Sessions {
         }
     }
 
-    /// Time has passed: expires the sessions of silent brokers.
+    /// Times out overdue probes, and expires the sessions of brokers that have stopped sending heartbeats.
     pub fn tick(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.discount_pause(now);
         let given_up: Vec<ProbeId> =
@@ -315,8 +317,8 @@ impl Sessions {
         HeartbeatReply { error, fenced, may_shut_down, metadata_version, unclean_leader_election }
     }
 
-    /// Whether a stopping broker may end: it leads nothing, and all other live brokers know the new
-    /// leaders.
+    /// Whether a broker in controlled shutdown may exit: it leads no partition, and either all live brokers have
+    /// applied the new leaders or `SHUTDOWN_LAG_TIMEOUT` has passed. A fenced broker may always exit.
     fn may_shut_down(&mut self, now: MonotonicTime, image: &MetadataImage, broker: &BrokerRegistration) -> bool {
         if broker.state != BrokerState::ControlledShutdown {
             return broker.state == BrokerState::Fenced;
@@ -368,8 +370,7 @@ impl Sessions {
     }
 
     fn probe(&mut self, now: MonotonicTime, broker: &BrokerRegistration, effects: &mut Vec<SessionEffect>) {
-        // Every registered broker has an inter-broker listener, because registrations without one are rejected. Such a
-        // broker could not be probed, so only the session timeout would reveal its failure.
+        // This listener always exists, because a registration without an inter-broker listener is rejected.
         let Some(listener) = broker.inter_broker() else { return };
         let probe = ProbeId(self.next_probe);
         self.next_probe += 1;

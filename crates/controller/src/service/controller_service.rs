@@ -330,7 +330,7 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The timeout of a client's request.
+/// Returns how long to wait for a forwarded request: the client's timeout up to 10 minutes, or the default if it is 0.
 fn limit(timeout_ms: u32) -> Duration {
     match timeout_ms {
         0 => REQUEST_TIMEOUT,

@@ -1,5 +1,5 @@
-//! The active controller's part in suspending data deletion. The controller compares the clocks of all nodes, and
-//! forwards the suspensions that each broker reports to the other brokers.
+//! Guards against data deletion caused by a wrong clock. The active controller compares the clocks of all nodes, and
+//! when one broker suspends deletion, it passes that suspension on to the other brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,7 +19,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 #[derive(Debug)]
 pub(super) struct DeletionMonitor {
     node_id: BrokerId,
-    /// Each node's wall time minus this node's monotonic time, and when it was read.
+    /// The latest clock reading of each node, and when it was taken. A reading is stored as the node's wall time minus
+    /// this node's monotonic time, in milliseconds, so that readings taken at different times can be compared.
     offsets: BTreeMap<BrokerId, (i64, MonotonicTime)>,
     /// The other voters that can report their clocks. `None` until they have been asked.
     voters: Option<BTreeSet<BrokerId>>,

@@ -32,7 +32,7 @@ pub(crate) enum Input {
         /// The channel for the response. Its receiver is dropped if the request times out.
         response: oneshot::Sender<RequestResult>,
     },
-    /// A session stream was opened. The driver closes it by dropping both senders.
+    /// A broker has opened its heartbeat stream. The driver closes the stream by dropping both senders.
     StreamOpened {
         stream: StreamId,
         replies: mpsc::Sender<HeartbeatReply>,
@@ -54,8 +54,8 @@ enum TaskResult {
     Planned(Vec<ProposedMove>),
 }
 
-/// The task that passes events to the actor and carries out its effects. It has no rules of its
-/// own.
+/// The task that does the I/O for the controller actor: it passes events to the actor and executes the resulting
+/// effects, such as Raft proposals and responses.
 pub(crate) struct Driver {
     quorum: Arc<Quorum>,
     actor: Option<Actor<StdRng>>,

@@ -17,7 +17,7 @@ const RESOLVE_EVERY: Duration = Duration::from_secs(30);
 /// The timeout for resolving one host name, after which the next name is tried.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Keeps the known addresses up to date with all controllers and registered brokers.
+/// Keeps `limiter` up to date with the IP addresses of all controllers and registered brokers.
 pub(crate) async fn track_member_addresses(quorum: Arc<Quorum>, limiter: Arc<ControllerLimiter>) {
     let mut addresses = Addresses::new();
     loop {

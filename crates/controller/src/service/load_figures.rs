@@ -19,7 +19,7 @@ use crate::decide::LoadFigures;
 /// How long replica sizes are cached. Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A response of this size is enough for a million replicas.
+/// The size limit for a DescribeLogDirs response. It is enough for a million replicas.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The first version of DescribeLogDirs that reports total and usable bytes (KIP-827).
 const VERSION: i16 = 4;

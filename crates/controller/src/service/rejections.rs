@@ -1,4 +1,4 @@
-//! Authorization of the controller's gRPC methods and of voter changes.
+//! Tests the authorization of the controller's gRPC methods and of voter changes.
 
 use std::net::TcpListener;
 use std::sync::Arc;

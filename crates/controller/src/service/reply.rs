@@ -26,7 +26,8 @@ pub(super) fn not_active(active: Option<&str>) -> Status {
     status
 }
 
-/// The status for a request that was not decided.
+/// The gRPC status for a request that has no result: the controller is inactive or overloaded, or the outcome is
+/// unknown.
 pub(super) fn not_decided(reason: NotDecided, active: Option<&str>) -> Status {
     match reason {
         NotDecided::NotActive => not_active(active),

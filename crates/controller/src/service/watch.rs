@@ -10,7 +10,7 @@ use super::reply;
 use crate::raft::{FeedRead, Quorum, snapshot_parts};
 
 const MAX_BATCHES_PER_READ: usize = 64;
-/// How long a watcher that is ahead of this controller waits for it to catch up.
+/// How long to wait for this controller to catch up when a watcher already has a newer metadata version.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum number of updates that are queued for a watcher.

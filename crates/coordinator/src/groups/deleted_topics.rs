@@ -18,13 +18,13 @@ const MAX_RECENT: usize = 1_000;
 /// The backoff before a rejected write is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them. The first write is
-/// for all groups. If the log rejects it, each group is retried separately.
+/// Cleans up after a topic deletion: deletes the topic's committed offsets, and marks the streams tasks that read it
+/// for a restart. One write covers all groups. If the log rejects that write, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
     recent: VecDeque<DeletedTopic>,
-    /// The deleted topics for which the current step writes records.
+    /// The deleted topics that the current event cleans up after, kept for a retry in case the log rejects the write.
     writing: Vec<DeletedTopic>,
     /// For each group whose write awaits a retry, the deleted topics whose records are still to be written.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,

@@ -9,9 +9,9 @@ use super::offsets::{Retention, decide_expiry, pending_offsets};
 use super::{EventContext, Groups, Record, StoredGroup, Timer, consumer, streams};
 use crate::Incident;
 
-/// About how many tombstones one pass writes. The next pass writes the rest.
+/// The number of records after which an offset expiry pass pauses, so that it does not block requests for long.
 const RECORDS_PER_PASS: usize = 1_000;
-/// The pause between two passes, in which other requests are served.
+/// How long an unfinished offset expiry pass pauses to let other requests be served.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Schedules the next expiry pass. An unfinished pass resumes at the group `unfinished` after a short pause. Otherwise

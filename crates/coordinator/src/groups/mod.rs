@@ -57,7 +57,7 @@ use topic_changes::TopicChanges;
 pub struct Groups {
     classic: HashMap<Str, Group>,
     member_timers: MemberTimers,
-    /// The cluster's topics, and settings of groups.
+    /// The latest cluster metadata, used to look up topics and per-group settings.
     image: Arc<MetadataImage>,
     /// Whether a metadata image has arrived since this partition was loaded.
     has_image: bool,
@@ -98,7 +98,7 @@ pub enum Timer {
 pub enum Call {
     /// Create the internal topics of a streams group.
     CreateTopics(TopicsToCreate),
-    /// Store that a share group reads these partitions from their first offsets.
+    /// Asks the share coordinator to start a share group at the first offset of each of these new partitions.
     InitializeSharePartitions(NewSharePartitions),
 }
 

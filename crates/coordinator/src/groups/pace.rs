@@ -14,8 +14,8 @@ const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
 /// During a rebalance, the heartbeat interval is at least this duration times the number of members. This bounds the
 /// load from large groups.
 const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
-/// After a rebalance, the heartbeat interval grows with the time since the last assignment, divided by this factor. The
-/// interval starts short because one change is often followed by another.
+/// Controls how fast heartbeats slow down after a rebalance: the interval is roughly the time since the last assignment
+/// divided by this value. The interval starts short because one change is often followed by another.
 const CALMING: u32 = 10;
 /// A slow member's minimum interval is halved after its heartbeats have been on time for this long.
 const RECOVERY: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Du
     least.saturating_mul(1 << times.max(1).ilog2())
 }
 
-/// The heartbeat interval that one member was given last.
+/// One member's adaptive heartbeat schedule: the interval that it was last sent, and when its next heartbeat is due.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Pace {
     interval: Duration,

@@ -10,7 +10,8 @@ use super::{Change, EventContext, Groups, Record, Request, ShareChange, State, S
 use crate::runtime::Origin;
 use crate::{Client, Incident, RebalanceCause};
 
-/// The state of a classic group before a request is handled. A missing group is treated as empty.
+/// A snapshot of a classic group before a request, used to tell whether the request started a rebalance. A missing
+/// group is treated as empty.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct ClassicBefore {
     generation: i32,

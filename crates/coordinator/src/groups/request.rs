@@ -57,8 +57,8 @@ pub enum Request {
     ShareGroupHeartbeat(ShareGroupHeartbeatRequest),
     /// Describes a share group and its members.
     DescribeShareGroup(Str),
-    /// Applies a change to the topics that a share group has read, and lists them. A change needs
-    /// an empty group.
+    /// Adds or removes topics for which a share group has offsets, then lists those topics. Adding and removing require
+    /// a group without members.
     ShareGroupTopics(Str, ShareTopicsChange),
     /// Joins, stays in or leaves a streams group (KIP-1071). The `Subscriber` identifies the client.
     StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Subscriber),
@@ -101,7 +101,7 @@ pub enum Reply {
     DeleteGroup(ErrorCode),
 }
 
-/// What an administrator changes in the topics that a share group has read.
+/// The topics to add to or remove from a share group's topic list when an administrator alters or deletes its offsets.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShareTopicsChange {
     pub added: Vec<Uuid>,

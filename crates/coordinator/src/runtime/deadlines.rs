@@ -3,8 +3,8 @@ use std::collections::BTreeSet;
 use raftsman_protocol::Str;
 use raftsman_types::MonotonicTime;
 
-/// All deadlines of a shard, in order. Each belongs to a name: that of a group, or a transactional id. There is at most
-/// one entry for each name and timer. The machine must remember a deadline's time to cancel it.
+/// A shard's timers, earliest first. Each belongs to a group id or transactional id. Setting a timer again does not
+/// replace it: the state machine must cancel the old entry, and needs its deadline to do so.
 #[derive(Debug)]
 pub struct Deadlines<T> {
     entries: BTreeSet<(MonotonicTime, Str, T)>,

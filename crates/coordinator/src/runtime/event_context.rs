@@ -18,7 +18,7 @@ pub struct EventContext<'a, M: Machine> {
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
     deferred: &'a DeferredResponses<M>,
-    /// The write that outgoing messages wait for, even if this step writes nothing.
+    /// The last earlier write that must be committed before this step's responses and calls are sent.
     depends_on: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
     pub(super) records: Vec<M::Record>,

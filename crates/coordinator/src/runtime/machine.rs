@@ -56,9 +56,10 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Called after a record is applied to the state, so that the machine can drop obsolete in-memory state.
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);
 
-    /// Called when the log rejects records about `subject` that in-memory state already relied on
-    /// ([`EventContext::write_remembered`], [`EventContext::call`]). Restores only that subject from the stored state,
-    /// and returns the waiting requests that were dropped. May set timers, but must not write or send anything.
+    /// Lets the machine undo its in-memory changes to `subject` after the log has rejected their records (see
+    /// [`EventContext::write_remembered`] and [`EventContext::call`]). The machine restores that subject from the
+    /// stored state, and returns the waiting requests that it dropped. It may set timers, but must not write or send
+    /// anything.
     fn rejected(
         &mut self,
         _ctx: &mut EventContext<'_, Self>,

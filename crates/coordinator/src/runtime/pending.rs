@@ -4,7 +4,7 @@ use raftsman_types::ProducerId;
 
 use super::Record;
 
-/// Position of a record in the log's order.
+/// A sequence number that orders records as they appear in the log.
 pub(super) type Position = u64;
 
 /// Records of open transactions. For each key, a transaction keeps only its last record, so a
@@ -49,7 +49,7 @@ impl<R: Record> Pending<R> {
         self.by_subject.get(subject).into_iter().flatten().copied().collect()
     }
 
-    /// A transaction's records with their keys, always in the same order.
+    /// The records of a producer's open transaction, in the order in which their keys were first written.
     pub fn of(&self, producer: ProducerId) -> impl Iterator<Item = (&R::Key, Position, &R)> {
         self.keys.get(&producer).into_iter().flatten().filter_map(move |key| {
             let (position, record) = self.by_key.get(key)?.get(&producer)?;

@@ -4,7 +4,8 @@ use raftsman_types::{MonotonicTime, Offset};
 use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
-/// Limits wasted reads: a log read may span at most this many more unavailable offsets than available offsets.
+/// Keeps a share fetch from reading mostly records that it cannot acquire. In one log read, the unavailable offsets may
+/// outnumber the available ones by at most this many.
 const MAX_SKIPPED_OFFSETS: i64 = 16;
 
 /// A batch that was read from the log.

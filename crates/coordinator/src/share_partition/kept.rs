@@ -3,8 +3,8 @@ use raftsman_types::{ErrorCode, Offset};
 use super::{Limits, SharePartition, StateBatch};
 use crate::share_state::{Change, NOT_BEGUN, Stored};
 
-/// A share partition during one leader epoch. Tracks which changes the share coordinator has persisted. At most one
-/// write is in flight, and each write contains the whole state.
+/// A share partition as its leader holds it for one leader epoch: the delivery state, and how much of that state the
+/// share coordinator has persisted. At most one write is in flight, and each write contains the whole state.
 #[derive(Debug)]
 pub struct KeptPartition {
     machine: SharePartition,

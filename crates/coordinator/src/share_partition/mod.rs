@@ -34,7 +34,7 @@ use spans::{Span, Spans};
 
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
-/// The limits for all members of the group.
+/// The share group settings that govern record delivery from a share partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The duration of an acquisition lock, unless the member renews it.
@@ -47,7 +47,7 @@ pub struct Limits {
     pub keeps_dead_letters: bool,
 }
 
-/// The records of a partition, as a share group sees them.
+/// One share group's delivery state for one partition: which records are available, acquired or finished.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SharePartition {
     /// The delivery state of every offset from `start` to `end`.
@@ -55,7 +55,8 @@ pub struct SharePartition {
     start: Offset,
     /// The offset after the last record that was acquired or finished.
     end: Offset,
-    /// The log start offset when it last overtook `start`, or 0 if it never has. Earlier records have been deleted.
+    /// Acknowledgements below this offset are ignored, because the records were deleted from the log. It is set to the
+    /// log start offset whenever that moves past `start`, and is 0 until then.
     log_start: Offset,
     /// Counts the changes that have to be stored.
     changes: u64,
@@ -114,7 +115,7 @@ impl SharePartition {
         self.start
     }
 
-    /// The offset after the last record that anyone has acquired.
+    /// The offset after the last record that was acquired or finished.
     pub fn end(&self) -> Offset {
         self.end
     }

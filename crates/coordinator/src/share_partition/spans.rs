@@ -11,7 +11,8 @@ pub(super) struct Span {
     pub last: Offset,
     pub status: Status,
     pub deliveries: i16,
-    /// How many records were acquired together with these in their first delivery.
+    /// The size of the range in which these records were first delivered. Repeated redeliveries use ever smaller
+    /// fractions of this size, to isolate a poison record.
     pub together: i64,
 }
 

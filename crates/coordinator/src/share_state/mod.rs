@@ -46,7 +46,7 @@ pub struct Key {
     pub group: Str,
 }
 
-/// The stored state of a partition.
+/// The persisted delivery state of a share partition, as in Kafka's ShareSnapshot record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
     /// Counts the writes of this state.
@@ -98,10 +98,10 @@ pub enum Action {
     Write(Change),
     /// Deletes the share partition's state.
     Delete,
-    /// Reads a summary of the state, which omits the state batches.
+    /// Reads the state without fencing any leader, for callers that need only a summary such as the start offset.
     Summarize,
-    /// Writes the state again, if there is one, so that all its earlier records can be deleted.
-    /// Only the coordinator's own broker asks for this.
+    /// Writes the current state, if any, as a new snapshot, so that the share partition's earlier records can be
+    /// deleted. Only the coordinator's own broker sends this request.
     Rewrite,
 }
 

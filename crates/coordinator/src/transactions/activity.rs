@@ -6,7 +6,8 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 use super::{EventContext, Partition, Record, Request, Status, Timer, Transactions};
 use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
-/// How long a request waits for a transaction to end. After that, the client is told to retry.
+/// How long a request is held while the previous transaction's markers are written. After that it fails with
+/// CONCURRENT_TRANSACTIONS, and the client retries.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long an AddPartitionsToTxn request from a broker waits for a transaction to end. The timeout is short because
 /// the request covers many transactions, and the slowest one delays the whole response.
@@ -20,9 +21,10 @@ const EARLY_COMMIT: Duration = Duration::from_secs(10);
 /// each id only once.
 const TICK: Duration = Duration::from_millis(1);
 
-/// The in-memory state of one transactional id. Losing this state is safe: a timer reads the stored transaction and
-/// completes the missing work. Every field that is set before its record is written has a deadline for a recheck, in
-/// case the log rejects the record.
+/// The work in progress for one transactional id: waiting requests, the transaction timeout and marker writes. It is
+/// not persisted, because a new coordinator resumes the work from the stored transaction.
+///
+/// Some fields are set before their record is written. A timer rechecks them, in case the log rejects the record.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// The requests that cannot be handled yet, in arrival order.

@@ -6,7 +6,7 @@ use crate::runtime::TransactionalProducer;
 /// A decision, or the error code for the response.
 pub(super) type Decided = Result<Decision, ErrorCode>;
 
-/// The outcome of deciding a request.
+/// What the coordinator does with a transaction request: respond, write a new state, or hold the request.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Decision {
     /// The response is sent without changing the transaction.

@@ -17,7 +17,7 @@ use super::{
     Call, DeferredMarkers, EventContext, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions,
 };
 
-/// The backoff after a failed call or a rejected record.
+/// How long to wait before sending markers again when a topic was deleted during their transaction.
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl DeferredMarkers {

@@ -25,8 +25,9 @@ pub struct Record {
     pub id: Str,
     /// The new state of the transactional id.
     pub value: Option<Arc<Transaction>>,
-    /// Whether the value is encoded without tagged fields. A coordinator that loads such a value loses the deferred
-    /// markers and, as in Kafka 3, does not recognize retries that use the previous epoch.
+    /// Whether to write the value without tagged fields, so that a migrated cluster can roll back to a Kafka version
+    /// that cannot read them. A coordinator that loads such a value loses the deferred markers and, as in Kafka 3, does
+    /// not recognize retries that use the previous epoch.
     pub omits_tags: bool,
 }
 

@@ -12,8 +12,8 @@ use crate::runtime::{TransactionEnd, TransactionalProducer};
 /// A topic name and a partition index.
 pub type Partition = (Str, i32);
 
-/// The topic id that a request's sender has for each topic name. The receiver's metadata may be older or newer, and
-/// have another topic under the same name.
+/// Topic ids by name, as known to a request's sender. They let the receiver, whose metadata may be older or newer,
+/// detect that a topic was deleted or recreated.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct TopicIds(pub BTreeMap<Str, TopicId>);
 
@@ -73,7 +73,7 @@ pub struct Filter {
     pub open_longer_than_ms: Option<i64>,
 }
 
-/// A transaction in a list.
+/// One entry of a ListTransactions response.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ListedTransaction {
     pub transactional_id: Str,
@@ -86,14 +86,15 @@ pub struct ListedTransaction {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     InitProducerId(InitProducerIdResponse),
-    /// All partitions have the same result, except that `verify_only` may find some of them missing.
+    /// The error code for each partition. The codes differ only with `verify_only`, where partitions that are not in
+    /// the transaction get TRANSACTION_ABORTABLE.
     AddPartitions(Vec<(Partition, ErrorCode)>),
     EndTransaction(EndTxnResponse),
     Describe(Box<DescribedTransaction>),
     List(Result<Vec<ListedTransaction>, ErrorCode>),
 }
 
-/// Requests that transactions send to other nodes.
+/// Requests that the transaction coordinator sends to other nodes.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Call {
     /// Asks for a new producer id for this transactional id.

@@ -16,7 +16,8 @@ pub struct Transaction {
     /// The producer that may use the transactional id. While a transaction is ending, the markers carry this producer
     /// id and epoch.
     pub producer: TransactionalProducer,
-    /// The client's producer id and epoch before `producer`. A client that missed the response retries with them.
+    /// The producer id and epoch before the last epoch bump, kept to recognize a retry from a client that missed the
+    /// response.
     pub previous: Option<TransactionalProducer>,
     /// The client's next producer id. Set only while a transaction is ending and the current id's epochs are exhausted.
     pub next_producer_id: Option<ProducerId>,

@@ -57,7 +57,7 @@ impl CleanedFiles<'_> {
     }
 }
 
-/// Old and new paths of renamed files, in the order of renaming.
+/// The undo list for a series of renames: the old and new path of each file, earliest rename first.
 #[derive(Debug, Default)]
 pub(crate) struct RenamedFiles(Vec<(PathBuf, PathBuf)>);
 
@@ -66,8 +66,8 @@ impl RenamedFiles {
         self.0.append(&mut later.0);
     }
 
-    /// Restores the old names after `error`. Returns `error`, made permanent if a name cannot be restored. A renamed
-    /// file may already be gone, because the delayed removal of an earlier segment can hit the same `.deleted` name.
+    /// Rolls the renames back after `error` and returns `error`, made permanent if the rollback fails. It can fail
+    /// because the delayed removal of an earlier segment with the same `.deleted` name has removed the file.
     pub(crate) fn undo(&self, storage: &LogStorage, error: StorageError) -> StorageError {
         let undone = self.0.iter().rev().try_for_each(|(from, to)| storage.fs.rename(to, from));
         if undone.is_ok() { error } else { error.into_permanent() }

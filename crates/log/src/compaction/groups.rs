@@ -4,9 +4,9 @@ use super::plan::SegmentFacts;
 use crate::SEGMENTS_PER_STEP;
 use crate::config::LogConfig;
 
-/// Groups neighbouring segments that are merged into one. Each group fits the size limits of a segment and its index
-/// even if no record is dropped, so small remains of earlier compactions are merged over time. A group is swapped in
-/// under the log's lock, so it is limited to `SEGMENTS_PER_STEP` segments.
+/// Decides which adjacent segments compaction merges into one, and returns each group as a range of `segments`. A
+/// merged segment fits `segment.bytes` and `segment.index.bytes` even if no record is dropped. A group has at most
+/// `SEGMENTS_PER_STEP` segments, because it is swapped in under the log's lock.
 pub(crate) fn group_segments(segments: &[SegmentFacts], config: &LogConfig) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut size = 0;

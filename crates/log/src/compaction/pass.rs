@@ -113,7 +113,8 @@ impl Compaction {
         self.stats
     }
 
-    /// Reads the keys of the part that is not compacted yet, and decides which segments to merge.
+    /// Builds the offset map (key to newest offset) from the dirty part of the log, and decides which segments to
+    /// merge.
     pub fn read_keys(&mut self, throttler: &dyn Throttler) -> Result<(), CompactionError> {
         let CompactionPlan { first_dirty, upto, .. } = self.plan;
         let limits = self.limits;
@@ -206,7 +207,7 @@ impl Compaction {
         self.postponed.take().map_or(Ok(None), |error| Err(error.into()))
     }
 
-    /// Returns the size of these segments with their indexes.
+    /// Estimates the disk space that these segments and their indexes use, in bytes.
     fn size_of(&self, segments: Range<usize>) -> u64 {
         self.sources[segments].iter().map(|source| source.facts.size + 2 * source.facts.index_bytes).sum()
     }

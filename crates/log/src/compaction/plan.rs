@@ -10,7 +10,7 @@ pub(crate) struct SegmentFacts {
     /// Base offset of the next segment.
     pub(crate) next_base: Offset,
     pub(crate) size: u64,
-    /// Size of the segment's larger index.
+    /// The size of the offset index or the time index, whichever is larger.
     pub(crate) index_bytes: u64,
     /// Timestamp of the segment's first batch, ms since 1970; -1 if unknown.
     pub(crate) first_timestamp: i64,

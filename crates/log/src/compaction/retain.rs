@@ -10,7 +10,7 @@ use crate::producer::LastBatches;
 /// Kafka's rules for the records that compaction keeps.
 #[derive(Debug)]
 pub(crate) struct RetentionRules<'a> {
-    /// The newest record of each key below `keys_end`.
+    /// The offset map: the newest offset of each key in the dirty part of the log, up to `keys_end`.
     pub(crate) keys: &'a KeyOffsets,
     pub(crate) keys_end: Offset,
     /// The last batches of each producer that the log still remembers.
@@ -95,8 +95,8 @@ impl RetentionRules<'_> {
         is_newest && (record.value.is_some() || !past_horizon)
     }
 
-    /// Returns whether the batch holds the last sequence numbers or the epoch of a producer that the log still
-    /// remembers.
+    /// Returns whether the batch's header must be kept even if all its records are removed, because it is needed to
+    /// rebuild an active producer's sequence numbers or epoch.
     fn keeps_header(&self, batch: &RecordBatch) -> bool {
         let header = batch.header();
         let Some(last) = self.last_batches.get(&header.producer_id) else { return false };

@@ -10,7 +10,7 @@ use crate::index::AbortedTransaction;
 /// transaction here is complete.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CleanedTransactions {
-    /// Aborted transactions that begin later, ordered by first offset.
+    /// Aborted transactions that the scan has not reached yet, ordered by first offset.
     upcoming: VecDeque<AbortedTransaction>,
     aborted: HashMap<ProducerId, OngoingAbortedTransaction>,
     committed: HashSet<ProducerId>,
@@ -29,7 +29,8 @@ pub(crate) struct MarkerStatus {
     /// Whether the marker's transaction has no data left, so that the marker can be removed after
     /// `delete.retention.ms`.
     pub(crate) is_obsolete: bool,
-    /// The transaction, if it was aborted and has to stay in the index.
+    /// The entry to write to the compacted segment's transaction index, if the marker aborts a transaction that still
+    /// has data.
     pub(crate) aborted: Option<AbortedTransaction>,
 }
 

@@ -21,8 +21,8 @@ const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 const COMPACTED_OFFSETS: &str = "cleaner-offset-checkpoint";
 const ALL: [&str; 4] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS];
-/// Starts the checksum entry. The checksum is stored as a negative offset, because release 0.2.0 would
-/// preserve an entry with a positive recovery point.
+/// The fake topic and partition that identify the checksum line. The checksum follows as a negative offset, because
+/// release 0.2.0 would preserve an entry with a positive recovery point.
 const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
 fn checksum_line(lines: &[impl AsRef<str>]) -> String {

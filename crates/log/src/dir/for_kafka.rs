@@ -17,12 +17,12 @@ use crate::log::base_offset_of;
 use crate::producer::without_trailer;
 use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 
-/// The subdirectory for stray replicas. Kafka fails at startup on a subdirectory whose name it cannot
-/// parse, and loads every other subdirectory except those of its metadata topic.
+/// The subdirectory that hides stray replicas from Kafka. It is named like a partition of the metadata topic, which
+/// Kafka skips. Kafka would load any other subdirectory, or fail at startup if it cannot parse the name.
 const STRAYS: &str = "__cluster_metadata-1.strays-future";
 /// The number of logs that are synced together. Each log keeps a file open until the sync completes.
 const LOGS_PER_SYNC: usize = 64;
-/// No log is written or served here, so no decision depends on the time.
+/// A placeholder for the current time, which does not matter here because no records are appended or served.
 const NOW: WallTime = WallTime(0);
 
 impl LogDirectory {

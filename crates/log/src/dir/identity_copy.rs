@@ -62,7 +62,7 @@ impl MetaProperties {
 }
 
 impl LogDirectory {
-    /// Returns the copy of `meta.properties`. Returns `None` if it is missing or corrupt.
+    /// Reads the checksummed backup of `meta.properties`. Returns `None` if it is missing or corrupt.
     ///
     /// # Errors
     /// An I/O error.

@@ -49,8 +49,8 @@ impl LogDirectory {
         self.path.join(kept.name())
     }
 
-    /// Renames the directories of these partitions durably, and removes them from the checkpoint files.
-    /// [`retired_partitions`](LogDirectory::retired_partitions) lists them from then on.
+    /// Keeps a deleted topic's replicas for an undelete: durably renames their directories to `kept_*` and removes them
+    /// from the checkpoint files. [`retired_partitions`](LogDirectory::retired_partitions) lists them from then on.
     pub fn keep_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         for (name, kept) in partitions {
             let path = self.partition_path(&name.topic, name.partition);
@@ -61,8 +61,8 @@ impl LogDirectory {
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
     }
 
-    /// Durably renames kept partitions to live partitions with these names. Their log start offsets are
-    /// checkpointed first, so that no crash brings deleted records back.
+    /// Undeletes kept replicas by durably renaming their directories to `<topic>-<partition>`. Unless the disk is full,
+    /// their log start offsets are checkpointed first, so that a crash does not bring deleted records back.
     pub fn undelete_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
         // A crash may have left the offsets of another topic with the same name.
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;

@@ -8,11 +8,12 @@ use crate::error::LogError;
 use crate::fs::FileSystem;
 use crate::meta_file::{NAME, without_mark, write_identity};
 
-/// A Raftsman-specific key in `meta.properties`. Kafka preserves keys that it does not know.
+/// The key that stores [`MetaProperties::has_joined`]. Kafka does not know this key, but preserves it.
 const JOINED: &str = "raftsman.joined";
 
-/// The direction of a directory's handover between Kafka and Raftsman. It is stored as a `version` that Kafka
-/// and older releases reject. Their error message quotes the version, so the version includes instructions.
+/// The direction in which `raftsman takeover` moves a log directory. It is stored as a special `version` in
+/// `meta.properties`, so that Kafka and older releases fail at startup. The value includes instructions for the
+/// operator, because their error message quotes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Handover {
     /// Raftsman has claimed the directory from Kafka.

@@ -79,8 +79,8 @@ pub struct LogDirectory {
     path: PathBuf,
     /// Serializes read-modify-write cycles on the checkpoint files.
     checkpoints: Mutex<()>,
-    /// One volume handle for each of the threads that may sync concurrently. They cannot share a handle, because it
-    /// reports a failure to only one caller.
+    /// Handles for syncing the directory's whole file system, one for each thread that may sync concurrently. Threads
+    /// cannot share a handle, because it reports a failure to only one caller.
     volumes: [Mutex<Arc<dyn Volume>>; 2],
     has_volume_failed: AtomicBool,
     sync_parallelism: usize,

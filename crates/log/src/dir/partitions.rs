@@ -207,7 +207,7 @@ pub(super) fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
     (entry.may_be_directory() && &*partition.topic != "__cluster_metadata").then_some(partition)
 }
 
-/// Returns the end of a directory's name for a deleted, stray or future partition.
+/// Returns `.<id><suffix>`, which is appended to the directory name of a deleted, stray or future replica.
 fn ending(id: u128, suffix: &str) -> String {
     format!(".{id:032x}{suffix}")
 }

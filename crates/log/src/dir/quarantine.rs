@@ -13,7 +13,7 @@ use super::{DirectoryError, LogDirectory};
 use crate::error::IoContext;
 
 const SUFFIX: &str = "_quarantine-stray";
-/// Longer topic names are shortened, so that the name fits into 255 bytes.
+/// The maximum length of the topic name within a quarantine directory's name, which must fit into 255 bytes.
 const MAX_TOPIC_BYTES: usize = 150;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ impl LogDirectory {
         Ok(directories.filter_map(|entry| Quarantined::of_name(&entry.name)).collect())
     }
 
-    /// Renames a closed replica's directory durably, and removes it from the checkpoint files.
+    /// Quarantines a closed replica: removes it from the checkpoint files and durably renames its directory.
     pub fn quarantine_replica(&self, replica: &Path, quarantined: &Quarantined) -> Result<(), DirectoryError> {
         let name = TopicPartition { topic: Arc::clone(&quarantined.topic), partition: quarantined.at.partition };
         self.forget_offsets_if_there_is_space(&[name])?;

@@ -12,7 +12,7 @@ use crate::journal::JournalContent;
 #[derive(Debug, Default)]
 pub struct Replayed {
     pub bytes: u64,
-    /// Partitions whose entries were dropped, because no replica has their topic id and number.
+    /// Partitions whose journal entries were not replayed, because the log directory has no replica of them.
     pub unmatched: BTreeSet<TopicIdPartition>,
 }
 

@@ -1,5 +1,5 @@
-//! Reads a log directory without locking or changing it, also while Kafka uses it. A file that
-//! vanishes meanwhile is treated as missing. Every error names its file.
+//! Read-only inspection of a log directory. It takes no lock, so it works while Kafka is running. A file that is
+//! deleted during the inspection is treated as missing. Every error includes the file's path.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -61,7 +61,7 @@ pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
 pub struct ConversionForecast {
     /// The size of the segments that begin with a legacy message.
     pub bytes: u64,
-    /// One sentence for each segment that cannot be converted.
+    /// An error message for each segment that cannot be converted.
     pub problems: Vec<String>,
     growth: u64,
     largest_segment: u64,
@@ -71,7 +71,7 @@ impl ConversionForecast {
     /// Adds a replica to the forecast by converting its legacy messages in memory. A segment that does not begin with a
     /// legacy message is skipped.
     pub fn add(&mut self, replica: &Path) -> io::Result<()> {
-        // Only the last segment may end in a torn message.
+        // A corrupt segment tail is reported only if another segment follows, because the last one may be torn.
         let mut bad_end = None;
         visit_segments(replica, 0, |scanner, path, length| {
             self.problems.extend(bad_end.take());

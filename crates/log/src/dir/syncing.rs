@@ -38,8 +38,9 @@ impl LogDirectory {
         }
     }
 
-    /// Starts syncing the tickets; [`FlushTicket::sync`] later returns each outcome. For a few tickets this only starts
-    /// the write-back, while many tickets are synced completely. Calls `on_progress` after each step, from any thread.
+    /// Starts flushing several logs together, so that their disk waits overlap. For up to `MAX_SINGLE_SYNCS` tickets
+    /// this only starts the write-back. For more, it blocks until all are synced, and calls `on_progress` from any
+    /// thread if it has to sync them one by one. Afterwards, call [`FlushTicket::sync`] on each ticket for its result.
     pub fn begin_syncs(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         match tickets.len() {
             // A single sync has nothing to run in parallel with.

@@ -7,8 +7,8 @@ use raftsman_types::WallTime;
 use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenFiles, OpenMode, Volume, VolumeSpace};
 use crate::error::is_out_of_files;
 
-/// The maximum number of files that are closed to free a descriptor for one operation. Closing one may not be enough,
-/// because another thread can take the freed descriptor.
+/// How often an operation that fails with "too many open files" is retried, each time after closing one file. One retry
+/// may not be enough, because another thread can take the freed descriptor.
 const MAX_CLOSED_FILES: usize = 8;
 
 /// A file system that limits how many segment files logs keep open, see [`OpenFiles`]. Clones share

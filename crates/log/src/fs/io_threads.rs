@@ -19,12 +19,12 @@ pub struct IoThreads {
     is_enabled: AtomicBool,
     is_abandoned: AtomicBool,
     idle: Mutex<Vec<Sender<Job>>>,
-    /// How long each caller has waited. The time is counted in steps of `CHECK_INTERVAL`, so a pause of the whole
-    /// process adds at most one step.
+    /// How long each calling thread has waited for its pending `Latency::Short` call, to detect a hung disk. The time
+    /// is counted in steps of `CHECK_INTERVAL`, so a pause of the whole process adds at most one step.
     waits: Mutex<HashMap<ThreadId, Duration>>,
 }
 
-/// How long a call takes on a working disk.
+/// How long a call is expected to take on a healthy disk. Only `Short` calls are used to detect a hung disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Latency {
     Short,
@@ -49,7 +49,7 @@ impl IoThreads {
         self.is_enabled.store(true, Ordering::Release);
     }
 
-    /// Fails all waiting and later calls. A call that has begun may still take effect.
+    /// Gives up on a hung disk: all pending and future calls fail. A system call in progress may still take effect.
     pub fn abandon(&self) {
         self.is_abandoned.store(true, Ordering::Release);
     }

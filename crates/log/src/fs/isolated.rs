@@ -14,8 +14,9 @@ const BLOCK_BYTES: usize = 4096;
 /// The largest file whose sync is expected to finish quickly on a healthy disk.
 const MAX_SMALL_FILE_BYTES: u64 = 1 << 20;
 
-/// A file system whose calls run on [`IoThreads`]. A broker with several log directories uses one per directory,
-/// because the broker's threads and locks serve all directories and must survive a hung disk.
+/// A file system wrapper that keeps a hung disk from blocking its callers forever, by running the calls on
+/// [`IoThreads`]. A broker with several log directories uses one per directory, because its threads and locks are
+/// shared with the healthy directories.
 #[derive(Debug)]
 pub struct IsolatedFs {
     inner: Arc<dyn FileSystem>,

@@ -155,7 +155,7 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Returns the limit on open segment files, if there is one.
+    /// Returns the LRU cache that limits the number of open segment files, if this file system has one.
     fn open_files(&self) -> Option<&Arc<OpenFiles>> {
         None
     }

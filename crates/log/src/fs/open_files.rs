@@ -12,13 +12,12 @@ use crate::error::{IoContext, StorageError};
 /// How many of the least recently used files are searched for one that can be closed without a
 /// sync.
 const MAX_CANDIDATES: usize = 32;
-/// File handles kept in reserve, so that a started operation can finish when no more files can be
-/// opened.
+/// The number of file descriptors held in reserve. They are released when the process reaches its open file limit, so
+/// that an operation in progress can finish.
 const SPARES: usize = 4;
 
-/// The open segment files of all logs whose file systems share this value, see
-/// [`crate::fs::BoundedFs`]. Up to `limit` files stay open between uses; the least recently used
-/// are closed first.
+/// An LRU cache of open segment files, which limits the file descriptors that logs use. Up to `limit` files stay open
+/// between uses. Logs share the cache through [`crate::fs::BoundedFs`].
 ///
 /// A file in use is never closed, so more than `limit` files can be open while that many are in
 /// use. A file with unsynced bytes is synced before it is closed, because only its own handle is
@@ -52,8 +51,8 @@ struct FileSlot {
     files: Option<Arc<OpenFiles>>,
     /// The value of [`OpenFiles::ticks`] at the file's last use.
     last_used: AtomicU64,
-    /// The tick in this slot's key in `OpenSlots::by_use`, or 0 before it is first inserted. It changes only while
-    /// the map is locked.
+    /// With `id`, the key of this slot in `OpenSlots::by_use`: the value of `last_used` when the slot was last
+    /// inserted, or 0 if it never was. It changes only while the map is locked.
     held_since: AtomicU64,
     id: AtomicU64,
     /// Whether there are writes that no flush has synced.
@@ -66,11 +65,11 @@ struct FileSlot {
 struct FileState {
     file: Option<Arc<dyn File>>,
     is_writable: bool,
-    /// The error of the sync before the file was closed, if that failed.
+    /// Set if the fsync failed when the file was evicted from the cache. The log's next write or flush gets this error.
     failed: Option<String>,
 }
 
-/// A segment's file. Opened on use, and closed when it is idle and others need the handle.
+/// A segment's file, opened on demand. [`OpenFiles`] may close it while it is idle, to free its descriptor.
 #[derive(Debug, Default)]
 pub(crate) struct SegmentFile {
     slot: OnceLock<Arc<FileSlot>>,

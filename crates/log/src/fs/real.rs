@@ -26,14 +26,14 @@ pub struct RealFs {
     devices: Arc<Devices>,
 }
 
-/// Writes of at least this size start their write-back immediately. Unless readers are expected, they also ask the
-/// kernel not to keep their pages, because allocating page cache costs more than the write. Smaller writes are exempt,
+/// The minimum size of a write that uses `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If readers
+/// are expected, such a write stays cached and only starts its write-back immediately. Smaller writes do neither,
 /// because they would write the same page to disk repeatedly.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
-/// The page size that writes are aligned to. On systems with larger pages the last page is written
-/// twice.
+/// The assumed page size, used to keep the last, partly filled page of a write in the page cache. On systems with
+/// larger pages, that page is written to disk twice.
 const PAGE_BYTES: u64 = 4096;
-/// The most slices that one call accepts (`IOV_MAX` on all supported systems).
+/// The maximum number of buffers in one `pwritev` call (`IOV_MAX` on all supported systems).
 const MAX_SLICES: usize = 1024;
 
 #[derive(Debug)]

@@ -11,7 +11,7 @@ pub(crate) trait IndexEntry: Copy + fmt::Debug + PartialEq {
     fn decode(bytes: &[u8]) -> Self;
 }
 
-/// The last offset of a batch, and the batch's position in the file.
+/// An offset index entry, which maps a batch's last offset to the batch's byte position in the segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OffsetEntry {
     /// The batch's last offset, relative to the segment's base offset.
@@ -37,8 +37,7 @@ impl IndexEntry for OffsetEntry {
     }
 }
 
-/// The largest timestamp up to some point in the segment, and the last offset of the batch that has
-/// it.
+/// A time index entry: the largest timestamp in the segment so far, and the last offset of the batch that contains it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,

@@ -7,8 +7,8 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::storage::LogStorage;
 
-/// One index of one segment. Most entries are only in the file; memory has the newest ones, which
-/// are not written yet. No file is kept open.
+/// A segment's offset index or time index. New entries are buffered in memory until they are written. Older entries are
+/// read from the index file, which is opened for each lookup.
 #[derive(Debug, Clone)]
 pub(crate) struct SparseIndex<E> {
     persisted: u32,

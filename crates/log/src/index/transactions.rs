@@ -24,8 +24,8 @@ pub struct AbortedTransaction {
     pub first_offset: Offset,
     /// The offset of the abort marker.
     pub last_offset: Offset,
-    /// The log's last stable offset right after the marker was appended. Later entries have no
-    /// transaction that begins below it.
+    /// The log's last stable offset right after the abort marker was appended. All transactions later in the index
+    /// begin at or after this offset, which lets a search stop early.
     pub last_stable_offset: Offset,
 }
 
@@ -219,8 +219,8 @@ impl TransactionIndex {
         Ok(visit_all(&self.pending))
     }
 
-    /// Returns the index file's length and CRC (its seal). The index must have no pending entries. If the file is
-    /// corrupt, returns a value that matches no file, so that the next startup rebuilds the index.
+    /// Returns the index file's length and CRC, against which the next startup verifies the file. The index must have
+    /// no pending entries. If the file is corrupt, the result matches no file, so that the index is rebuilt.
     pub(crate) fn seal(&self, storage: &LogStorage, base_offset: Offset) -> Result<TransactionSeal, StorageError> {
         let content = self.intact_content(storage, base_offset)?;
         Ok(content.map_or(TransactionSeal { length: u32::MAX, crc: 0 }, |bytes| TransactionSeal::of(&bytes)))

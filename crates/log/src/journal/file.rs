@@ -13,8 +13,8 @@ pub(super) const NAME_PREFIX: &str = "raftsman-journal-";
 /// A file is zero-filled in chunks of this size, so that growing it does not starve concurrent flushes.
 const ZEROS_BYTES: u64 = 256 << 10;
 
-/// Identifies one reuse of a journal file. It is part of the file name, so a rename atomically
-/// invalidates all old frames.
+/// The sequence number and random salt in a journal file's name. The number orders the two files. A frame is valid only
+/// if it has the file's salt, so renaming the file for reuse atomically invalidates all old frames.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Generation {
     pub(super) number: u64,
@@ -114,7 +114,7 @@ pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), St
     Ok(())
 }
 
-/// Memory that begins at a block's boundary, as direct I/O needs it.
+/// A reusable buffer that is aligned to `BLOCK_BYTES`, as direct I/O requires.
 #[derive(Debug, Default)]
 pub(super) struct AlignedBuffer(Vec<u8>);
 

@@ -27,7 +27,7 @@ const FORGET: u8 = 2;
 pub(super) enum Entry {
     /// A write of `chunks` at byte `position` of the segment with this base offset.
     Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks },
-    /// Revokes the partition's earlier entries for segments that begin below this offset.
+    /// Tells the replay to skip the partition's earlier writes to segments whose base offset is less than `below`.
     Forget { at: TopicIdPartition, below: Offset },
 }
 
@@ -82,7 +82,7 @@ pub(super) fn frame_bytes(entry_bytes: usize) -> usize {
     (FRAME_HEADER_BYTES + entry_bytes).next_multiple_of(BLOCK_BYTES)
 }
 
-/// Fills `frame`, which has the size that [`frame_bytes`] gives for the entries.
+/// Encodes `entries` as one frame. The length of `frame` must be their [`frame_bytes`].
 pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
     let (mut header, body) = frame.split_at_mut(FRAME_HEADER_BYTES);
     let mut rest = &mut *body;

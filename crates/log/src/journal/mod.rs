@@ -166,14 +166,15 @@ impl Journal {
         Ok(())
     }
 
-    /// Returns whether a replay could write to a partition's segments that begin below an offset.
+    /// Returns whether the journal may have entries for the partition's segments with a base offset less than `below`.
     pub(crate) fn has(&self, at: TopicIdPartition, below: Offset) -> bool {
         let queue = lock(&self.queue);
         [&queue.current, &queue.previous].iter().any(|file| file.get(&at).is_some_and(|lowest| *lowest < below))
     }
 
-    /// Durably revokes the entries for a partition's segments that begin below an offset. Writes nothing if there are
-    /// none. The caller must not add entries for the partition concurrently.
+    /// Durably revokes the entries for the partition's segments with a base offset less than `below`, so that a replay
+    /// cannot overwrite newer data. Writes nothing if there are no such entries. The caller must not add entries for
+    /// the partition concurrently.
     ///
     /// # Errors
     /// As for [`Journal::commit`].

@@ -24,7 +24,7 @@ struct Run {
 
 #[derive(Debug, Default)]
 pub(crate) struct JournalContent {
-    /// The journalled bytes of each segment of each partition, by base offset. No partition is empty.
+    /// The byte ranges to replay, by partition and segment base offset. Every partition has at least one segment.
     segments: BTreeMap<TopicIdPartition, BTreeMap<Offset, Vec<Run>>>,
     /// The path of each journal file, and the position where its valid frames end.
     files: Vec<(PathBuf, u64)>,
@@ -106,7 +106,8 @@ impl JournalContent {
         }
     }
 
-    /// Saves a partition's entries in files that are named after their segments and positions.
+    /// Saves the entries of a missing replica to `unreplayed_*` files, so that an operator can restore the records.
+    /// Each file name includes the segment and the byte position that the data belongs to.
     pub(crate) fn save(&self, fs: &dyn FileSystem, at: TopicIdPartition, directory: &Path) -> Result<(), StorageError> {
         for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
             for run in runs {

@@ -24,7 +24,7 @@ pub struct AppendInfo {
     pub log_append_time: Option<i64>,
     /// The number of bytes appended, which is 0 for a duplicate batch.
     pub appended_bytes: usize,
-    /// First and last offset of the batch that this one repeats. Nothing was appended in that case.
+    /// If the batch is a producer's retry, the first and last offset of the original. Nothing is appended then.
     pub duplicate_of: Option<(Offset, Offset)>,
     /// The batches as stored, for replication. Empty for a duplicate.
     pub bytes: Bytes,
@@ -35,7 +35,7 @@ struct CheckedBatches {
     bytes: Bytes,
     headers: SmallVec<[BatchHeader; 1]>,
     controls: SmallVec<[Option<ControlRecord>; 1]>,
-    /// Whether the batches come from another log.
+    /// Whether this is a follower's append. If so, the data need not stay in the page cache.
     is_replicated: bool,
 }
 
@@ -52,8 +52,8 @@ impl Log {
     ///
     /// # Errors
     /// After any error other than `Storage`, nothing was appended. `Storage` takes the log offline, and the state on
-    /// disk is unknown until the log is reopened. The exception is a full disk, where nothing was written (see
-    /// [`StorageError::is_out_of_space`]).
+    /// disk is unknown until the log is reopened. The exception is a transient error such as a full disk, where nothing
+    /// was written (see [`StorageError::is_transient`]).
     pub fn append_as_leader(
         &mut self,
         batches: Bytes,
@@ -131,9 +131,9 @@ impl Log {
         self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
     }
 
-    /// Resets the empty log to an earlier offset, but keeps the producer state, which refers only to batches below that
-    /// offset. The state is kept after an error too, because the reset may already have taken effect when the caller
-    /// retries.
+    /// Moves an empty log back to `start_offset`, so that it can accept a batch that begins before its log start
+    /// offset. The producer state is preserved, even after an error, because the reset may already have taken effect
+    /// when the caller retries.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {

@@ -188,7 +188,7 @@ impl Log {
         (self.generation, self.compactions)
     }
 
-    /// Returns the segments that a compacted one replaces, if none of them has changed.
+    /// Returns the range of `self.segments` that `group` replaces, or `None` if the compaction's result is stale.
     fn replaced_by(&self, group: &CleanedGroup) -> Option<std::ops::Range<usize>> {
         if group.generation != self.compaction_generation() {
             return None;
@@ -265,8 +265,7 @@ impl Log {
         Ok(())
     }
 
-    /// Keeps the files of a removed segment, which are named `.deleted` now, for
-    /// `file.delete.delay.ms`.
+    /// Schedules the removal of a deleted segment's `.deleted` files after `file.delete.delay.ms`.
     pub(super) fn schedule_deletion(&mut self, paths: Vec<PathBuf>, now: WallTime) {
         self.names_changed += 1;
         let due = WallTime(now.0.saturating_add(self.config.file_delete_delay_ms.max(0)));

@@ -36,7 +36,7 @@ pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
 pub(super) struct Converter<'a> {
     pub(super) storage: &'a LogStorage,
     pub(super) max_segment_bytes: u64,
-    /// Called now and then with the number of bytes converted since the last call.
+    /// A progress callback, which receives the number of bytes converted since its last call.
     pub(super) converted: &'a dyn Fn(u64),
 }
 
@@ -78,7 +78,8 @@ impl Converter<'_> {
         Ok(count)
     }
 
-    /// Converts one segment that follows a batch of `epoch`. Returns the epoch of its last batch.
+    /// Converts one segment and returns the leader epoch of its last batch. `epoch` is the leader epoch at the end of
+    /// the previous segment, which legacy messages inherit.
     fn convert(&self, original: &Original, mut epoch: LeaderEpoch, bases: &[Offset]) -> Result<LeaderEpoch, LogError> {
         let modified = self.storage.fs.modified(&original.path).context("read the time of", &original.path)?;
         let mut output = ConvertedFiles::create(self.storage, original.base_offset, modified)?;
@@ -164,7 +165,7 @@ struct ConvertedFiles<'a> {
     storage: &'a LogStorage,
     /// The original segment's modification time, which retention uses for records without timestamps.
     modified: WallTime,
-    /// The base offsets of the finished files, and of the one that is being written.
+    /// The base offsets of the files that are complete and synced.
     finished: Vec<Offset>,
     base_offset: Offset,
     file: Arc<dyn File>,

@@ -16,10 +16,10 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 impl LogOpening {
-    /// Like [`open`](Self::open), but a corrupt segment is kept as it is and listed by [`Log::incomplete_segments`],
-    /// provided that the log's last batch is intact. A log that has lost its last batches fails to open: they may never
-    /// have been replicated, so the replica must not claim to have them in an election. If valid batches follow a torn
-    /// write, they are saved in the new directory `quarantine`.
+    /// Opens a log that may be corrupt, so that it can be repaired from other replicas. Unlike in [`open`](Self::open),
+    /// corrupt segments are accepted and listed by [`Log::incomplete_segments`]. A log that has lost its last batches
+    /// still fails to open: they may never have been replicated, so the replica must not claim them in an election.
+    /// Valid batches after a torn write are saved in the new directory `quarantine`.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -79,8 +79,9 @@ fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, Storag
     Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect())
 }
 
-/// Handles corruption at a position and offset of a segment. Creates an empty file for a lost segment,
-/// and one at `end` if the corrupt segment is the last. Returns whether it has created any.
+/// Creates the empty segment files that a corrupt log needs in order to open: a placeholder at `offset` if a whole
+/// segment is lost, and a new active segment at `end` if the corrupt segment is the last one. `base_offset`, `position`
+/// and `offset` locate the corruption. Returns whether any file was created.
 fn add_segments(
     storage: &LogStorage,
     base_offset: Offset,

@@ -8,9 +8,9 @@ use crate::segment::Deferral;
 use crate::tail_cache::CacheBudget;
 
 impl Log {
-    /// Allows appends to be written by the next flush of the files instead of immediately. The flush writes many of
-    /// them in one call, on a thread that may block, at half the cost. Use this only where a batch is not acknowledged
-    /// before it is flushed; reads see it immediately. Deferral is off by default.
+    /// Enables or disables deferred writes, which are off by default. A deferred append is readable immediately, but
+    /// stays in memory until the next flush writes many appends in one call, at half the cost. Enable this only if
+    /// batches are not acknowledged before they are flushed.
     ///
     /// Without a journal, deferral applies only to appends of at least `LogConfig::defer_from_bytes`, and to those that
     /// follow a deferred one. After deferral is switched off, pending appends are written by the next append or

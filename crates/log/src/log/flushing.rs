@@ -108,7 +108,7 @@ impl Log {
         Ok(self.flushed_offset)
     }
 
-    /// Returns whether too many of the logs that share a limit on open files have unsynced data, see
+    /// Returns whether a flush is needed because too many of the broker's open segment files have unsynced data. See
     /// [`crate::OpenFiles::wants_flush`].
     pub fn wants_files_flushed(&self) -> bool {
         self.storage.fs.open_files().is_some_and(|files| files.wants_flush())

@@ -13,7 +13,7 @@ use crate::journal::{Journal, JournalCommit};
 /// grow when the disk is overloaded, so this limit also avoids writing data twice under load.
 const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
-/// A log's part of a group commit.
+/// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
 #[derive(Debug)]
 pub enum GroupTicket {
     /// The batches are queued in the journal. Call [`Journal::commit`], then [`Log::complete_journalled`].
@@ -21,7 +21,7 @@ pub enum GroupTicket {
     Files(FlushTicket),
 }
 
-/// Batches that wait in the journal's queue.
+/// A pending flush through the journal. It records how far the log is durable once the journal is committed.
 #[derive(Debug)]
 pub struct JournalTicket {
     upto: Offset,
@@ -37,7 +37,7 @@ impl Log {
     }
 
     /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
-    /// segment sync. The caller of [`Journal::turn`] has to flush the log's own files.
+    /// segment fsync. The segment is synced later, by whoever calls [`Journal::turn`].
     pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
         if self.offline.is_none() && self.has_only_batches_to_flush() {
             if self.flushed_offset >= self.log_end_offset {
@@ -112,7 +112,7 @@ impl Log {
         Ok(())
     }
 
-    /// Revokes the journal's entries for the segments that begin below an offset.
+    /// Revokes this log's journal entries for the segments with a base offset less than `below`.
     pub(super) fn forget_journalled(&mut self, below: Offset) -> Result<(), StorageError> {
         let forgotten = self.journal.as_ref().map_or(Ok(()), |(journal, at)| journal.forget(*at, below));
         self.take_offline_unless_transient(forgotten)

@@ -73,10 +73,11 @@ pub struct Log {
     journal: Option<(Arc<Journal>, TopicIdPartition)>,
     sync_failure: Arc<SyncFailure>,
     last_flush: WallTime,
-    /// Incremented by each truncation, which invalidates the flushes started before it.
+    /// Incremented by each truncation, reset, repair or move to another log directory, to invalidate the flushes and
+    /// compactions in progress.
     generation: u64,
-    /// Number of file name changes so far (files created, renamed or removed), and how many of them
-    /// are durable.
+    /// Counts the creations, renames and removals of files in the log's directory. The directory needs an fsync while
+    /// this count is above `names_synced`.
     names_changed: u64,
     names_synced: u64,
     /// Whether the log's directory is new or renamed, so its parent directory still has to be synced.
@@ -101,14 +102,15 @@ pub struct Log {
     /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal. A
     /// power failure can restore the file until that removal is synced.
     lifted_caps: Option<(Caps, u64)>,
-    /// The recovery point in the directory's checkpoint file. Recovery checks nothing below it.
+    /// The recovery point in the directory's checkpoint file, lowered if the log was truncated below it since.
+    /// Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
     compacted_upto: Offset,
-    /// Number of compactions started.
+    /// The number of compactions started, used to reject the results of all but the latest one.
     compactions: u64,
     deleted: Vec<compacting::DeletedFiles>,
-    /// The producer snapshot of an empty log, with its offset, that could not be written yet for
-    /// lack of space.
+    /// The offset and content of a producer snapshot that could not be written because disk space or file descriptors
+    /// ran out. The next flush retries the write.
     deferred_snapshot: Option<(Offset, Bytes)>,
     offline: Option<Box<StorageError>>,
 }
@@ -136,15 +138,15 @@ impl Log {
         self.log_start_offset
     }
 
-    /// Returns the number of truncations and resets since the log was opened. Data read under an earlier generation may
-    /// include records that no longer exist.
+    /// Returns a counter that increases whenever the log is truncated, reset, repaired or moved. Data read under an
+    /// earlier generation may include records that no longer exist.
     pub fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// Returns whether [`Log::restore_log_start_offset`] would accept `checkpointed` as the log start offset after a
-    /// power cut now. From the log's creation or truncation until the flush after
-    /// [`Log::on_recovery_point_checkpointed`], an offset is accepted only if the records below it are unchanged.
+    /// Returns whether a checkpointed log start offset would survive a power failure now. It would not if it exceeds
+    /// the limit in `recovery-point-cap`, which [`Log::restore_log_start_offset`] applies. That file exists from the
+    /// log's creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)

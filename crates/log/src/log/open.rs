@@ -45,8 +45,8 @@ pub struct LogOpening {
     pub shutdown: PreviousShutdown,
     /// Everything below this offset was flushed.
     pub recovery_point: Offset,
-    /// The high watermark in the directory's checkpoint file; 0 if there is none. The log may
-    /// overrule it: see [`Log::known_high_watermark`].
+    /// The high watermark in the directory's checkpoint file, or 0 if there is none. It is lowered if the log was
+    /// truncated or recreated since; [`Log::known_high_watermark`] returns the result.
     pub high_watermark: Offset,
     pub now: WallTime,
 }
@@ -226,8 +226,8 @@ impl Log {
         Ok((log, recovery))
     }
 
-    /// Makes the next flush sync the indexes and snapshot of the segment that ends at the recovery point. If
-    /// the last process rolled that segment right after a flush, only its records were synced.
+    /// Makes the next flush sync the indexes and producer snapshot of the segment that ends at the recovery point. They
+    /// may not be durable, because the previous process may have rolled that segment after its last flush.
     fn resync_last_roll(&mut self, recovery_point: Offset) {
         let rolled = self.segments.windows(2).find(|pair| pair[1].base_offset == recovery_point);
         if let Some([segment, _]) = rolled {

@@ -20,11 +20,11 @@ use crate::fs::{DirectoryEntry, FileSystem};
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::storage::LogStorage;
 
-/// The file that limits the recovery point.
+/// The file that overrides a log's stale checkpoint entries after it is created or truncated; see [`Caps`].
 pub(super) const CAP_NAME: &str = "recovery-point-cap";
 const TOPIC_ID_NAME: &str = "partition.metadata";
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
-/// An empty file beside a segment that is known to be corrupt.
+/// The suffix of an empty marker file that records, across restarts, that a segment is corrupt.
 pub(crate) const CORRUPT_SUFFIX: &str = ".corrupt";
 
 /// Returns the topic id in a partition's directory, if there is one.
@@ -114,8 +114,8 @@ pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     if all_digits { digits.parse().ok() } else { None }
 }
 
-/// Returns whether an entry of a replica's directory is a file that Raftsman or Kafka has written. Other files are
-/// never removed by name: the directory may be the target of a symbolic link.
+/// Returns whether a file in a replica's directory has a name that Raftsman or Kafka uses. Cleanup checks this before
+/// it removes a file, because a symlinked replica directory may also contain unrelated files.
 pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     let mut name = entry.name.as_str();
     let states = [TEMPORARY_SUFFIX, ".deleted", ".cleaned", ".swap"];
@@ -132,8 +132,8 @@ pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }
 
-/// Writes a snapshot of `producers` as of `offset`, the end of a segment whose index of aborted transactions
-/// matches `seal`. The next flush has to sync the snapshot; until then, its CRC detects a torn write.
+/// Writes a producer snapshot as of `offset`. It includes `seal`, the length and CRC of the transaction index of the
+/// segment that ends there. The next flush must sync the snapshot; until then, its CRC detects a torn write.
 pub(super) fn write_snapshot(
     storage: &LogStorage,
     offset: Offset,

@@ -93,9 +93,8 @@ impl Log {
         self.read_even_offline(from, max_bytes, upto, at_least_one)
     }
 
-    /// Like [`Log::read`], for a thread that must not wait for a disk. If any of the bytes are not in memory, nothing
-    /// is read and they are returned as a [`ColdRead`]: load them on another thread, without the log's lock, and repeat
-    /// the read.
+    /// A non-blocking [`Log::read`]. On a page cache miss it returns no batches, only a [`ColdRead`] for the missing
+    /// range. Load that range on another thread, without the log's lock, and then retry.
     ///
     /// # Errors
     /// As for [`Log::read`].
@@ -189,7 +188,8 @@ impl Log {
         Ok(())
     }
 
-    /// Reads from one segment, which ends at `end`. Returns whether the whole read ends there.
+    /// Reads from one segment, which ends at offset `end`. Returns true if the read has reached its offset or size
+    /// limit, and false if it continues in the next segment.
     fn read_segment(
         &self,
         storage: &LogStorage,

@@ -116,8 +116,8 @@ impl Log {
         }
     }
 
-    /// Replays a segment from the newest snapshot before it. Replaces its index of aborted transactions
-    /// if that is corrupt, and the snapshot at its end.
+    /// Rebuilds the producer snapshot at the end of segment `i`, and its transaction index if that is corrupt, by
+    /// replaying the batches since the previous snapshot.
     fn rebuild_transactions(&mut self, i: usize) -> Result<(), ReadError> {
         let snapshot = load_snapshot(&self.storage, &list_snapshots(&self.storage)?, self.segments[i].base_offset)?;
         let (from, mut producers) = snapshot.unwrap_or((self.segments[0].base_offset, Default::default()));

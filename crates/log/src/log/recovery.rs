@@ -19,7 +19,7 @@ use crate::storage::LogStorage;
 /// Recovery reports its progress each time it has checked this many bytes.
 const PROGRESS_BYTES: u64 = 1 << 20;
 
-/// The work that was necessary to open a log.
+/// Statistics of the log recovery that ran when a log was opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Recovery {
     /// Bytes whose CRCs were checked.
@@ -45,7 +45,7 @@ pub(super) struct SegmentLoader<'a> {
     /// The recovery point in the directory's checkpoint file, before `recovery-point-cap` is applied.
     pub(super) checkpointed: Offset,
     pub(super) now: WallTime,
-    /// Called now and then with the number of bytes checked since the last call.
+    /// A progress callback, which receives the number of bytes checked since its last call.
     pub(super) checked: &'a dyn Fn(u64),
     pub(super) keeping: Keeping<'a>,
 }
@@ -56,9 +56,10 @@ pub(super) struct Keeping<'a> {
     /// Whether a sealed segment with corrupt or missing flushed batches is marked for repair instead of failing the
     /// open.
     pub(super) corrupt_segments: bool,
-    /// Whether a corrupt batch after the recovery point is treated as flushed, unless it may be a torn write.
+    /// Whether a corrupt batch above the recovery point is reported as corruption instead of being truncated, because
+    /// it may have been acknowledged. A batch that looks like a torn write is truncated either way.
     pub(super) written_batches: bool,
-    /// A directory to create for valid batches that follow the point where recovery truncates the log.
+    /// The quarantine directory in which recovery saves valid batches before it truncates them. Created on demand.
     pub(super) truncated_in: Option<&'a Path>,
 }
 
@@ -327,8 +328,8 @@ impl SegmentLoader<'_> {
         Ok(whole)
     }
 
-    /// Returns the end offset of the possibly acknowledged records if the invalid batch at `offset` is among them.
-    /// Returns `None` if the log may be truncated at that batch.
+    /// Decides whether recovery may truncate the log at the invalid batch at `offset`, and returns `None` if so.
+    /// Otherwise truncation could lose acknowledged records, and the result is the offset where those records end.
     fn protected_end(
         &self,
         path: &Path,
@@ -345,8 +346,8 @@ impl SegmentLoader<'_> {
         written_end(&*self.storage.fs, path, position, offset, next_base.is_some())
     }
 
-    /// Scans a segment's batches. If a later batch proves earlier ones wrong, scans again up to the
-    /// last valid one.
+    /// Verifies a segment's batches and rebuilds its indexes. A later batch can reveal that an already accepted batch
+    /// is corrupt. The scan is then repeated up to the corrupt batch, so that the result excludes it.
     fn scan(
         &self,
         loaded: &LoadedSegments,

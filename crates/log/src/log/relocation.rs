@@ -1,4 +1,4 @@
-//! Moves a log to another directory: a complete copy takes its place.
+//! The last step of moving a replica between log directories: the future replica replaces the current one.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,9 +9,9 @@ use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Renames this log's directory to `directory` and makes this log replace `original`, of which it must be a
-    /// complete copy. This log also inherits the state that the records do not show: leader epochs without records, and
-    /// producers whose batches are deleted. Durable after the next flush.
+    /// Promotes this future replica to replace `original`, of which it must be a complete copy, and renames its
+    /// directory to `directory`. It inherits the state that the records do not show: leader epochs without records, and
+    /// producers whose batches are deleted. The next flush makes the change durable.
     ///
     /// # Errors
     /// An I/O error. The original is unchanged and can still be used.

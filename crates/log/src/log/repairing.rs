@@ -1,5 +1,5 @@
-//! The log's part in a repair: it describes the segment, swaps in the repaired one, and provides
-//! batches for other replicas.
+//! The [`Log`] methods for repairing a corrupt segment from other replicas: starting a repair, swapping in the repaired
+//! segment, and serving batches to another replica's repair.
 
 use std::ops::Range;
 use std::path::Path;
@@ -47,8 +47,8 @@ impl Log {
         (offset < self.log_end_offset).then(|| self.segments[index].base_offset)
     }
 
-    /// Starts to examine the segment with this base offset, and rolls it if it is the active one. Returns `None` if
-    /// there is no such segment with records.
+    /// Starts the repair of the segment with this base offset. Flushes the log, after rolling the segment if it is the
+    /// active one. Returns `None` if there is no such segment with records.
     ///
     /// # Errors
     /// An I/O error. The log goes offline, unless the error is transient.

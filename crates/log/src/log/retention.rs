@@ -6,8 +6,8 @@ use crate::compaction::CleanedFiles;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
-/// The most segments that one call removes or replaces. Each takes several system calls, during
-/// which the log cannot be read or written.
+/// The maximum number of segments that retention deletes, or compaction replaces, in one step. This bounds how long the
+/// log's lock blocks reads and appends, because each segment takes several system calls.
 pub const SEGMENTS_PER_STEP: usize = 32;
 
 /// The segments that retention removed.
@@ -19,11 +19,12 @@ pub struct DeletedSegments {
     pub expired: usize,
 }
 
-/// A segment's records from some offset on.
+/// The end offset, size and age of the part of a segment at or after the offset passed to [`Log::spans_from`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentSpan {
     pub end: Offset,
-    /// The size of the span. Includes up to one index interval of earlier batches.
+    /// The size in bytes. It is estimated from the offset index, so it may include one index interval of earlier
+    /// batches.
     pub bytes: u64,
     /// The timestamp from which retention measures the segment's age, in ms since 1970.
     pub newest_ms: i64,

@@ -22,8 +22,8 @@ const BLOCK_BYTES: usize = 64 << 10;
 /// exhaust memory.
 const TRUSTED_BATCH_BYTES: usize = 16 << 20;
 
-/// One segment as it was when [`Log::begin_scrub`] was called. The verdict means nothing if the log
-/// has been truncated, or the segment replaced, since then.
+/// A corruption check of one segment, which runs without the log's lock. Discard its result if the log was truncated or
+/// the segment replaced after [`Log::begin_scrub`].
 #[derive(Debug)]
 pub struct SegmentScrub {
     /// The offsets from the segment's base offset to that of the next segment, or to the log end offset.
@@ -47,7 +47,7 @@ pub enum ScrubVerdict {
 }
 
 impl Log {
-    /// Opens the segment that contains `offset`, or the first one if `offset` is below it.
+    /// Prepares a scrub of the segment that contains `offset`, or of the first segment if `offset` is below it.
     ///
     /// # Errors
     /// The log is offline, or a file exists but cannot be opened.
@@ -163,8 +163,8 @@ impl OffsetIndexCheck {
     }
 }
 
-/// Validates a time index. Each entry must have an offset in a batch, and that batch's timestamp, which
-/// is the largest so far.
+/// Validates a time index against the batches. Each entry must point into a batch and carry that batch's
+/// `max_timestamp`, and no earlier batch may have a larger timestamp.
 struct TimeIndexCheck {
     entries: Peekable<vec::IntoIter<TimeEntry>>,
     largest: i64,

@@ -127,8 +127,9 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     })
 }
 
-/// Checks the end of a compacted segment. Compaction replaces only whole sealed segments, so another segment must
-/// follow. Only Kafka's cleaner, whose snapshots lack our trailer (`seal`), may leave a gap before the next segment.
+/// Checks that a `.swap` segment is complete: the next segment must begin at its end offset, because compaction
+/// replaces only whole sealed segments. A gap is accepted only if Kafka's cleaner may have left it, that is, if no
+/// producer snapshot written by Raftsman follows the gap.
 fn ends_where_another_begins(
     storage: &LogStorage,
     end: Offset,

@@ -194,8 +194,8 @@ impl LargestTimestamp {
 /// Finds the largest timestamp in one segment.
 #[derive(Debug)]
 pub struct SegmentScan {
-    /// A lookup of the record with the segment's `max_timestamp`. That record usually still exists, which avoids a full
-    /// scan.
+    /// The fast path: looks up the record with the segment's `max_timestamp`. The whole segment is scanned only if that
+    /// record is not found, for example after DeleteRecords.
     of_bound: Option<TimestampLookup>,
     whole: TimestampLookup,
 }

@@ -22,8 +22,8 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
 use crate::storage::LogStorage;
 
-/// The maximum number of producers whose state is sent to a replica that starts after their batches were deleted. The
-/// most recently active are chosen. The limit keeps the snapshot within one network frame.
+/// The maximum number of producers in the snapshot that a leader sends to a follower (see [`Log::producers_below`]).
+/// The limit keeps the snapshot within one network frame.
 const MAX_TRANSFERRED_PRODUCERS: usize = 1000;
 
 /// Returns the index entry of a transaction that has just been completed, if it was aborted.
@@ -106,9 +106,9 @@ impl Log {
         self.producers.is_first_of_epoch(header)
     }
 
-    /// Returns whether a marker at or after `offset` may have ended the producer's transaction without fencing its late
-    /// batches. `bumps_epoch` means that markers raise the producer epoch, which fences late batches as long as the log
-    /// has the producer's state.
+    /// Returns whether the producer's transaction may have ended at or after `offset`, so that appending a late batch
+    /// could start a hanging transaction. With `bumps_epoch` (`transaction.version` 2) this is false for a known
+    /// producer, because the marker bumps the producer epoch and so fences late batches.
     pub fn may_have_ended(&self, producer_id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         self.producers.may_have_ended(producer_id, offset, bumps_epoch)
     }
@@ -173,10 +173,10 @@ impl Log {
         encode_snapshot(&producers, offset, TransactionSeal::of(&[])).into()
     }
 
-    /// Adopts a snapshot of producers that another replica created with
-    /// [`producers_below`](Log::producers_below), for batches that this log never had. The log must
-    /// be empty and start at that offset. An invalid snapshot is ignored. The producers are durable
-    /// when this returns, or after the next flush if there was a transient error.
+    /// Installs the producer state that the leader sent (see [`producers_below`](Log::producers_below)), so that this
+    /// replica can detect duplicates of batches that it never received. The log must be empty and start at the
+    /// snapshot's offset. An invalid snapshot is ignored. The state is durable on return, except after a transient
+    /// error: then the next flush retries the write.
     ///
     /// # Errors
     /// An I/O error. The log goes offline.
@@ -216,7 +216,7 @@ impl Log {
     }
 
     /// Retries writing a producer snapshot after a transient error. This runs at the start of a flush, which syncs the
-    /// file. Another transient error is ignored here, because the flush itself will fail with it.
+    /// file. After another transient error, the snapshot stays pending for the next flush.
     pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
         let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
         let path = snapshot_path(&self.storage, *offset);

@@ -179,10 +179,10 @@ impl Log {
         self.compacted_upto = self.compacted_upto.min(new_end);
     }
 
-    /// Prepares a truncation: caps the checkpointed offsets, and removes snapshots after `new_end` and unfinished
-    /// swaps. Call this before removing batches, so that a crash never leaves a reference to missing batches. A
-    /// checkpointed log start offset remains valid up to `log_start`. If the disk is too full to write the caps,
-    /// nothing is removed. The log does not need the removed files, even if the truncation then fails.
+    /// Makes a truncation to `new_end` crash-safe, by first invalidating everything on disk that refers to the batches
+    /// it will remove. This caps the checkpointed recovery point at `new_end` and the checkpointed log start offset at
+    /// `log_start`, and then removes later producer snapshots and unfinished compaction swaps. The log stays usable if
+    /// this call or the truncation fails for lack of disk space.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {

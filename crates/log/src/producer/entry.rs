@@ -1,12 +1,12 @@
 use raftsman_records::{BatchHeader, NO_SEQUENCE};
 use raftsman_types::{Offset, ProducerEpoch};
 
-/// Batches remembered for each producer. Clients have at most five requests in flight.
+/// The number of recent batches kept per producer to detect duplicates. An idempotent producer has at most five
+/// requests in flight.
 pub(crate) const BATCHES_PER_PRODUCER: usize = 5;
 
-/// The placeholder for the unknown arrival time of a batch that was read from the disk. The producer's idle time then
-/// counts from the next check for idle producers, because the batch's timestamp is set by the client and may have any
-/// value.
+/// The `seen_at` of a producer whose state was restored from disk. The next expiration check replaces it with the
+/// current time. The batch's timestamp is not used instead, because clients can set it to any value.
 pub(crate) const NOT_SEEN: i64 = i64::MAX;
 
 /// The metadata of an appended batch that is needed to detect a duplicate.
@@ -37,9 +37,8 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: i64,
     /// When the log received the last batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
-    /// The offset of the last data batch, or of the last marker if this epoch has no data. It
-    /// decides which producers are forgotten first, because unlike a time it is the same on every
-    /// replica and after a restart.
+    /// The producer's position in the eviction order: the offset of its last data batch, or of its last marker if this
+    /// epoch has no data. An offset is used because, unlike a time, it is the same on every replica.
     pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.
     pub(crate) transaction_start: Offset,

@@ -5,7 +5,7 @@ use raftsman_types::{ProducerEpoch, ProducerId, WallTime};
 use super::state::ProducerState;
 use crate::error::AppendError;
 
-/// The end of a producer's transaction, as the transaction's coordinator reports it.
+/// A commit or abort marker that the transaction coordinator asks the partition leader to append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionMarker {
     pub producer_id: ProducerId,

@@ -23,8 +23,8 @@ const ENTRY_BYTES: usize = 46;
 const TRAILER_BYTES: usize = 16;
 const TRANSACTION_BYTES: usize = 16;
 
-/// Length and CRC-32C of a sealed segment's index of aborted transactions. The length is 0 if there
-/// is no file.
+/// The length and CRC-32C of a segment's `.txnindex`, which has no checksum of its own. They are stored in the producer
+/// snapshot at the segment's end, to detect a corrupt index. The length is 0 if there is no file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct TransactionSeal {
     pub(crate) length: u32,

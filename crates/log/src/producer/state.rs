@@ -13,7 +13,8 @@ pub(crate) struct ProducerState {
     producers: HashMap<ProducerId, ProducerEntry>,
     /// The producers with an open transaction, keyed by the transaction's first offset.
     open: BTreeMap<Offset, ProducerId>,
-    /// The highest offset of a transaction marker among the expired or evicted producers, or -1 if there is none.
+    /// The highest transaction marker offset of any expired or evicted producer, or -1 if there is none.
+    /// `may_have_ended` uses it as an upper bound for producers whose state is gone.
     forgotten_marker: Offset,
     pub(crate) unreplicated: UnreplicatedTransactions,
 }
@@ -58,9 +59,8 @@ impl ProducerState {
         ProducerState { producers, open, forgotten_marker: -1, unreplicated: Default::default() }
     }
 
-    /// Builds the state from snapshot entries. The last entry of an id has the producer's current
-    /// state; earlier ones of the same epoch have its previous batches. An entry without a batch has
-    /// no offset, and counts as active right after the entry before it.
+    /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. For the
+    /// eviction order, a producer without batches takes the offset of the preceding entry.
     pub(crate) fn from_batches(entries: impl Iterator<Item = (ProducerId, ProducerEntry)>) -> ProducerState {
         let mut producers: HashMap<ProducerId, ProducerEntry> = HashMap::new();
         let mut active_at = -1;
@@ -290,9 +290,9 @@ impl ProducerState {
         self.enforce_limit(limit);
     }
 
-    /// Keeps at most `limit` producers beside those with an open transaction. If there are more,
-    /// removes enough to leave a sixteenth of the limit free, so that a flood of new producers does
-    /// not cause a search with every append.
+    /// Evicts the least recently active producers if there are more than `limit`, not counting those with an open
+    /// transaction. It evicts down to 15/16 of the limit, so that a flood of new producers does not cause a sort on
+    /// every append.
     pub(crate) fn enforce_limit(&mut self, limit: usize) {
         if self.producers.len().saturating_sub(self.open.len()) <= limit {
             return;

@@ -6,11 +6,11 @@ use raftsman_types::Offset;
 /// entry, which holds back the last stable offset a little longer.
 const MAX_ENTRIES: usize = 4096;
 
-/// Transactions whose marker was not below the last known high watermark. The marker may still be
-/// truncated and the transaction end differently.
+/// Completed transactions whose marker is not yet below the high watermark. They still hold back the last stable
+/// offset, because the marker could be truncated.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct UnreplicatedTransactions {
-    /// First offset and marker offset, ordered by marker.
+    /// The first offset and the marker offset of each transaction, in ascending order of marker offset.
     completed: VecDeque<(Offset, Offset)>,
     high_watermark: Offset,
 }

@@ -1,5 +1,4 @@
-//! Reads the valid batches of a replica's directory without opening its log, which may be
-//! impossible.
+//! Reads the valid batches directly from the segment files of a replica that may be too corrupt to open as a log.
 
 use std::io::ErrorKind;
 use std::ops::{ControlFlow, Range};
@@ -80,8 +79,9 @@ pub fn last_salvageable_batch(
     Ok(last)
 }
 
-/// Saves a segment, or its bytes from `cut_at` on, in `directory` if they include a valid or full-length batch.
-/// Recovery is about to remove these batches, but they may have been acknowledged after the last checkpoint.
+/// Quarantines data that recovery is about to truncate, because it may have been acknowledged after the last
+/// checkpoint. Copies the segment, or its bytes from position `cut_at` on, into `directory`. Does nothing if those
+/// bytes contain no complete batch.
 pub(crate) fn keep_truncated(
     storage: &LogStorage,
     directory: Option<&Path>,
@@ -122,7 +122,8 @@ pub(crate) fn keep_truncated(
     Ok(())
 }
 
-/// Returns the segments in ascending order, each with the offsets that it may have.
+/// Lists the `.log` files in ascending order of base offset. Each has the offset range from its own base offset to that
+/// of the next file, or to `Offset::MAX` for the last file.
 fn segment_files(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<(PathBuf, Range<Offset>)>, StorageError> {
     let entries = match fs.list(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),

@@ -17,7 +17,7 @@ use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::scanner::{BatchScanner, Scanned};
 
 const BLOCK_BYTES: usize = 256 * 1024;
-/// The most invalid bytes that are examined in one read.
+/// The maximum number of bytes read into memory to examine a corrupt batch, whose length field cannot be trusted.
 const MAX_EXAMINED_BYTES: u64 = 128 << 20;
 const LENGTH_FIELD: Range<usize> = 8..BATCH_PREFIX_BYTES;
 const MAGIC_POSITION: usize = 16;
@@ -27,8 +27,8 @@ pub(super) const CRC_POSITION: usize = 17;
 pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
-    /// From this offset on, a batch after invalid ones must continue their offsets, because a crash
-    /// can leave stale blocks in the file.
+    /// The first offset that may not have been flushed. From here on, a batch found after corrupt bytes is accepted
+    /// only if its offset follows on from them, because a crash can leave stale disk blocks in the file.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.
@@ -184,7 +184,8 @@ impl<'a> SegmentBytes<'a> {
     }
 }
 
-/// Returns the header at the start of `bytes`, if its CRC matches once the length and the magic byte are corrected.
+/// Recovers a batch header whose length or magic byte is corrupt, by searching for a length at which the CRC matches.
+/// The batch begins at the start of `bytes`.
 fn corrected_header(bytes: &[u8]) -> Option<BatchHeader> {
     let mut header = *bytes.first_chunk::<BATCH_HEADER_BYTES>()?;
     let stored = u32::from_be_bytes(header[LENGTH_FIELD].try_into().ok()?);

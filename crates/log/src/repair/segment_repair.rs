@@ -18,8 +18,8 @@ use crate::storage::LogStorage;
 
 const RELABEL_BYTES: usize = 4 << 20;
 
-/// All batches that another copy of the log has within a range of offsets. Compaction, or skipped
-/// records, may have left fewer batches than offsets.
+/// Replacement batches for a repair: all that another copy of the log has within `offsets`. Some offsets may have no
+/// record, because of compaction or because an earlier repair skipped them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CopiedRange {
     pub offsets: Range<Offset>,
@@ -167,9 +167,9 @@ impl SegmentRepair {
         self.parts.retain(|part| !matches!(part.content, Content::Missing) || !is_settled(&part.offsets));
     }
 
-    /// Takes the batches for some missing offsets. Returns false, and changes nothing, unless they
-    /// have valid checksums, lie within one missing range, and have this log's leader epochs. An
-    /// offset and its leader epoch identify a record.
+    /// Stores fetched batches as the replacement for missing offsets. Returns false, and changes nothing, unless they
+    /// have valid checksums, lie within one missing range, and have this log's leader epochs. The epochs prove that
+    /// these are the same records, because an offset and its leader epoch identify a record.
     ///
     /// # Errors
     /// Fails on an I/O error. The call can be retried.

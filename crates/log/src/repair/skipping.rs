@@ -1,4 +1,5 @@
-//! Skips missing records, and keeps the outcome of the transactions that ended among them.
+//! Completes a repair without the records that cannot be recovered. Lost transaction markers are recreated, so that
+//! their transactions stay committed or aborted.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

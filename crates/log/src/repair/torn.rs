@@ -1,4 +1,5 @@
-//! Tells a torn write from corruption after the recovery point, where batches may be acknowledged.
+//! Decides during log recovery whether an invalid batch after the recovery point is a torn write or corruption. A
+//! corrupt batch was once complete, so it may have been acknowledged.
 //!
 //! A crash leaves a file that ends early, sectors of zeros, or stale blocks. An invalid batch was written
 //! completely if a valid batch continues its offsets, or if a small correction makes its CRC match.
@@ -60,8 +61,9 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     lacks_first || rest.chunks(SECTOR_BYTES).any(is_zero)
 }
 
-/// Whether a batch of full length without a valid successor is corrupt. In the active segment, an
-/// unexpected offset or leader epoch proves nothing: a power cut may have undone their checkpoints.
+/// Whether an invalid batch is corrupt rather than torn, given that it has its full length and no valid batch follows
+/// it. In the active segment, an unexpected offset or leader epoch does not prove corruption, because a power cut may
+/// have reverted the checkpoint files.
 fn is_corrupt(batch: &[u8], header: &BatchHeader, position: u64, offset: Offset, is_sealed: bool) -> bool {
     // Ignore the batch's last sector if it is all zeros. An intact batch usually ends with a zero byte, which
     // may be its only byte in that sector.

@@ -169,7 +169,8 @@ impl Segment {
         Ok(end)
     }
 
-    /// Checks the last batch below `offset`, because it may have contained `offset` before it was corrupted.
+    /// Verifies the CRC of the last batch that ends below `offset`. If that batch's header is corrupt, it may really
+    /// contain `offset`, and a reader would skip its records.
     pub(crate) fn check_batch_below(
         &self,
         storage: &LogStorage,

@@ -28,8 +28,8 @@ use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionI
 use crate::scanner::{CheckDepth, KnownBounds};
 use crate::storage::LogStorage;
 
-/// The most index entries kept in memory before they are written. There is one for every 4 KiB of
-/// log.
+/// How many offset index entries are buffered in memory before the index files are written. By default, an entry is
+/// added for every 4 KiB of log.
 const MAX_PENDING_ENTRIES: usize = 512;
 /// Block size for reading a whole segment.
 const WALK_BLOCK_BYTES: usize = 256 * 1024;
@@ -226,8 +226,8 @@ impl Segment {
         limits.segment_ms - ((mixed >> 1) % range as u64) as i64
     }
 
-    /// Whether the segment's first record is older than `segment_ms`, by the records' timestamps if
-    /// they have any, otherwise by the broker's clock.
+    /// Whether the segment is old enough to roll: `timestamp` is more than `segment_ms` after the first batch's
+    /// timestamp. If that batch has none, the age is the time since the segment was created or loaded.
     pub(crate) fn has_span(&self, timestamp: i64, segment_ms: i64, now: WallTime) -> bool {
         let age = match self.first_timestamp {
             NO_TIMESTAMP => now.0.saturating_sub(self.created.0),
@@ -385,8 +385,7 @@ impl Segment {
     /// Returns the segment file for writing, and marks it as unsynced.
     pub(crate) fn file_to_write(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         let file = self.file(storage)?;
-        // The file is marked as unsynced before the write. The file cannot be closed in between, because it is held
-        // here.
+        // Marking the file before the write is safe: the returned handle keeps the file open until the write.
         self.file.mark_unsynced();
         file.cache_writes(self.caches_writes);
         Ok(file)

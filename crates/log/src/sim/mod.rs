@@ -83,9 +83,9 @@ impl MemoryFs {
         self.state().capacity = bytes;
     }
 
-    /// Evicts every file from the simulated page cache: reads that must not wait for a disk fail until
-    /// another read has loaded the file. With `reports_cold` false the file system does not report what is in
-    /// memory, so such reads always fail.
+    /// Evicts every file from the simulated page cache, so that non-blocking reads fail until a blocking read has
+    /// loaded the file. Pass false for `reports_cold` to simulate a file system that does not support non-blocking
+    /// reads.
     pub fn make_cold(&self, reports_cold: bool) {
         let mut state = self.state();
         state.reports_cold = reports_cold;

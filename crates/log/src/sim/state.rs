@@ -20,14 +20,14 @@ pub(super) struct FsState {
     /// Whether the last planned fault has happened.
     pub(super) struck: bool,
     pub(super) powerless: bool,
-    /// Number of crashes. Handles from before the last one fail.
+    /// The number of simulated crashes and kills. It invalidates the handles that were opened before the last one.
     pub(super) life: u64,
     pub(super) locked: BTreeSet<PathBuf>,
     pub(super) now: WallTime,
     pub(super) changes: u64,
     /// The limit for the total size of all files.
     pub(super) capacity: Option<u64>,
-    /// Whether the file system reports which files are not in the page cache.
+    /// Whether non-blocking reads (`read_at_without_waiting`) are supported.
     pub(super) reports_cold: bool,
     pub(super) is_case_insensitive: bool,
     /// Threads that read a file that was not in the page cache.
@@ -42,7 +42,7 @@ pub(super) struct FsState {
     pub(super) failed_write_backs: FailedWriteBacks,
 }
 
-/// Counts as an open file until dropped.
+/// A simulated file descriptor. It counts toward the limit on open files until it is dropped.
 #[derive(Debug)]
 pub(super) struct Handle {
     all: Arc<Mutex<Vec<PathBuf>>>,

@@ -26,12 +26,12 @@ impl Rule {
     }
 }
 
-/// The rules of one name and pattern type, ordered by the hashes of their users and by id. A search reads
-/// only the hashes, because reading a user name takes three pointer dereferences.
+/// The ACLs of one resource name and pattern type, sorted by the hash of the user name and then by id. The binary
+/// search for a user compares the inline hashes, which avoids three pointer dereferences per step.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Rules(Vec<(u64, Arc<Rule>)>);
 
-/// Hashes a user name. Every authorization looks up the wildcard, so its hash is a constant.
+/// Hashes a user name. The wildcard `*` is mapped to 0 without hashing, because every authorization looks it up.
 fn hash(user: Option<&str>) -> u64 {
     user.filter(|user| *user != WILDCARD).map_or(0, |user| BuildHasherDefault::<DefaultHasher>::new().hash_one(user))
 }
@@ -86,7 +86,7 @@ impl NameTree {
         });
     }
 
-    /// The rules of all patterns that cover a name. None of the lists is empty.
+    /// Returns the non-empty rule lists that apply to a resource name: prefixed, literal and wildcard (`*`).
     pub fn covering<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Rules> {
         let wildcard = self.path(WILDCARD).find(|(_, rest)| rest.is_empty() && name != WILDCARD);
         let on_path = self.path(name).flat_map(|(node, rest)| {

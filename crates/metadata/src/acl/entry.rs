@@ -58,7 +58,8 @@ impl Acl {
         }
     }
 
-    /// Whether the ACL applies to this operation. Only an ALLOW implies other operations.
+    /// Whether the ACL applies to this operation. An ALLOW also covers implied operations, for example Read implies
+    /// Describe. A DENY does not.
     pub(super) fn includes(&self, operation: Operation) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
         let is_implied = matches!(
@@ -83,7 +84,7 @@ impl fmt::Display for Acl {
     }
 }
 
-/// An ACL's host, parsed once.
+/// The client addresses that an ACL applies to, parsed in advance from its `host`. `None` is an invalid host.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Hosts {
     All,

@@ -144,7 +144,7 @@ pub(crate) struct AccessRequest<'a> {
 }
 
 impl AccessRequest<'_> {
-    /// Whether one of the user's rules applies to this operation and address.
+    /// Whether `rule` applies to this request's operation and address. The caller has already matched the user.
     fn is_subject_of(self, rule: &Rule) -> bool {
         rule.acl.includes(self.operation) && rule.hosts.contain(self.address)
     }

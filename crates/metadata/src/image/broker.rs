@@ -5,8 +5,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 
 use crate::Durability;
 
-/// The generations of a broker's log directories. A generation is stored in its directory and only
-/// rises, so a lower one than before reveals that the directory was restored from an older copy.
+/// A counter for each of a broker's log directories, used to detect a directory that was restored from an older copy.
+/// The counter is stored in the directory and only increases, so a restored directory reports a lower value.
 pub type Generations = BTreeMap<DirectoryId, u64>;
 
 /// The address that a broker advertises for one of its listeners.

@@ -12,7 +12,7 @@ pub enum SlowResource {
     Cpu,
 }
 
-/// How slow a broker was when it was compared with the others.
+/// The measurement for which a broker is demoted: its disk or CPU latency, compared with that of the other brokers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slowness {
     pub resource: SlowResource,

@@ -1,16 +1,16 @@
-//! Detects divergent histories of the metadata. Versions alone are not enough, because metadata restored from a backup
-//! reuses them. Each new history begins with a controller's activation, so a version and the preceding activation
-//! identify a state, as an offset and a leader epoch do in a partition.
+//! Detects that the metadata has diverged from an earlier state, as after a restore from a backup. A restore reuses
+//! version numbers, so a state is identified by its version plus the last controller activation, just as a record is
+//! identified by its offset plus its leader epoch.
 
 use raftsman_types::{BrokerId, WallTime};
 
 use crate::MetadataImage;
 use crate::features::RAFTSMAN_METADATA_VERSION;
 
-/// The number of activations that an image remembers.
+/// The length of an image's history of controller activations. Older entries are dropped.
 const MAX_ACTIVATIONS: usize = 1000;
 
-/// A controller became active.
+/// An entry in the history of active controllers: which controller took over, and when.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Activation {
     pub controller: BrokerId,
@@ -21,7 +21,7 @@ pub struct Activation {
     pub time: Option<WallTime>,
 }
 
-/// A version in one history of the metadata.
+/// Identifies a state of the metadata, even if its version number was reused after a restore from a backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MetadataPosition {
     pub version: u64,

@@ -53,7 +53,7 @@ pub struct LinkSettings {
     pub skips_schemas: bool,
     pub copies_acls: bool,
     pub copies_quotas: bool,
-    /// The rate limit of each broker, or 0 for none.
+    /// The maximum rate at which each broker copies from the source cluster, or 0 for no limit.
     pub bytes_per_second: i64,
 }
 
@@ -85,7 +85,8 @@ pub struct Mirror {
     pub epoch: i64,
     /// Why copying has stopped, by partition. A failure of the whole topic has the key [`Mirror::ALL_PARTITIONS`].
     pub failures: BTreeMap<i32, CopyFailure>,
-    /// The copy has every tombstone that the source's compaction had processed by this time.
+    /// The time up to which the mirror is known to have all of the source's tombstones. If it is more than
+    /// `delete.retention.ms` ago, the source may have compacted away tombstones that were never copied.
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
@@ -119,7 +120,8 @@ pub struct MirrorOffsets {
     /// The source topic's own `start`, if the source topic is itself a mirror of this topic. This
     /// cluster keeps the older records until the source's log start offset passes this offset.
     pub source_start: Offset,
-    /// A rewind copies the whole partition again if its log starts after this offset.
+    /// The oldest offset that the local log must still have to be reused. If the log starts later, a rewind copies
+    /// the whole partition again. -1 forces that.
     pub needed_from: Offset,
     /// The end of the records that both clusters had before the rewind.
     pub common_end: Offset,
@@ -210,7 +212,7 @@ impl Mirror {
         !local.contains(&key) && !prefixes.iter().any(|prefix| key.starts_with(prefix))
     }
 
-    /// The message with which a write is rejected.
+    /// The error message for a client that tries to write to this read-only mirror topic.
     pub fn rejection(&self, topic: &str) -> String {
         format!(
             "Topic {topic} is a read-only mirror of the cluster link {link}. Use the source cluster, or make the topic \

@@ -36,12 +36,13 @@ pub struct PartitionImage {
     /// Rises with every change of the partition.
     pub partition_epoch: PartitionEpoch,
     pub recovery_state: RecoveryState,
-    /// The weakest durability that has been in force since the replicas registered.
+    /// The weakest durability that has been in force since the replicas registered. The controller uses it to decide
+    /// whether a replica may have lost acknowledged records in an unclean shutdown.
     pub durability: Durability,
 }
 
 impl PartitionImage {
-    /// The replica that leads whenever it is in sync.
+    /// The preferred leader: the first replica in the assignment.
     pub fn preferred_replica(&self) -> Option<BrokerId> {
         self.replicas.first().copied()
     }

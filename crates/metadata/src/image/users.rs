@@ -37,8 +37,8 @@ impl DelegationToken {
     }
 }
 
-/// All delegation tokens. SASL authentication identifies a token by its ID, and admin requests by its
-/// HMAC. The digest can be derived from either, so one map serves both.
+/// All delegation tokens, keyed by the digest of their HMAC. SASL authentication identifies a token by its ID, and
+/// admin requests by its HMAC. The digest can be derived from either, so one map serves both.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct DelegationTokens {
     by_digest: OrdMap<TokenDigest, Arc<DelegationToken>>,

@@ -29,8 +29,7 @@ impl MetadataImage {
         }
         let defaults = names.iter().filter_map(|name| Some((name, ConfigKey::of_node(name)?.default?)));
         defaults.for_each(|(name, value)| push(name, value, ConfigSource::DefaultConfig));
-        // Leave out values of fallback settings that come before the first value of the setting
-        // itself.
+        // Callers treat the first layer as the value of `name`, so drop the fallback settings that precede it.
         let own = layers.iter().position(|layer| *layer.name == *name).unwrap_or(layers.len());
         layers.split_off(own)
     }

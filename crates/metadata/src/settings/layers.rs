@@ -10,7 +10,7 @@ use super::RetentionConflict;
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings};
 
-/// The settings that a node was started with, by Kafka's key.
+/// A node's static configuration (server.properties), as a map from setting name to value.
 pub type StaticSettings = BTreeMap<String, String>;
 
 /// The layer that a value comes from, with its code in DescribeConfigs.

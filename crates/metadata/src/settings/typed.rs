@@ -5,8 +5,8 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 
 use crate::{BrokerRegistration, ConfigResource, MetadataImage, PartitionImage, TopicImage};
 
-/// Dynamic settings. Each getter returns `None` if the setting is not set: defaults and the node's
-/// file are not consulted.
+/// Typed getters for dynamic settings. Each returns `None` if there is no dynamic value, without falling back to
+/// server.properties or the default.
 impl MetadataImage {
     pub fn topic_setting<T: Value>(&self, topic: &str, setting: Setting<T, OfTopic>) -> Option<T> {
         setting.set_in(self.configs.get(&ConfigResource::topic(topic))?)
@@ -32,8 +32,8 @@ impl MetadataImage {
     }
 }
 
-/// Settings on which leaders and controllers must agree. They come from the image alone, because
-/// the files of nodes may differ.
+/// Getters for settings on which partition leaders and controllers must agree. The values come from the metadata,
+/// because server.properties may differ between nodes.
 impl MetadataImage {
     /// The `min.insync.replicas` in force for a partition. It is at most the number of replicas, as
     /// in Kafka.

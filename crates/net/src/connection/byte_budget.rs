@@ -52,7 +52,7 @@ impl ByteBudget {
     }
 }
 
-/// A part of the budget. It is returned on drop.
+/// The bytes of the [`ByteBudget`] that one request or read buffer holds. They are released on drop.
 pub(crate) struct Charge {
     budget: Arc<ByteBudget>,
     bytes: usize,

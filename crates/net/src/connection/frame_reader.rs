@@ -9,7 +9,7 @@ use crate::stream::TLS_HANDSHAKE;
 
 /// Buffer size of an idle connection.
 const MIN_READ_BYTES: usize = 1 << 10;
-/// Buffer size of a busy connection until it knows the next frame's length.
+/// The maximum size of a read while the next frame's length is still unknown.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
 /// The maximum buffer that is allocated before a frame's bytes arrive. Within this limit, a connection gets up to twice
 /// the size of the largest frame that it has recently sent.
@@ -18,7 +18,8 @@ const MAX_TRUSTED_BYTES: usize = 1 << 20;
 const FREE_BYTES: usize = MAX_FIRST_READ_BYTES;
 /// A frame's deadline is renewed each time this many bytes of it have arrived.
 const PROGRESS_BYTES: usize = 512 << 10;
-/// The minimum rate of a sender while the budget is exhausted and other connections wait for memory.
+/// The minimum rate at which a large request must arrive while the request memory budget is exhausted. Slower clients
+/// are disconnected to free their memory.
 const BYTES_PER_SECOND_WHEN_SPENT: usize = 1 << 20;
 /// The minimum rate at which a connection's first request must arrive.
 const MIN_FIRST_REQUEST_BYTES_PER_SECOND: usize = 64 << 10;
@@ -67,14 +68,14 @@ pub(crate) struct FrameReader {
 #[derive(Debug, Clone, Copy)]
 struct Pace {
     began: Instant,
-    /// When the received size reached `bytes`.
+    /// When the frame's timeout was last restarted. `bytes` is how much had been received by then.
     at: Instant,
     bytes: usize,
 }
 
 impl FrameReader {
-    /// Creates a reader. If `takes_http2` is set, the reader reports an HTTP/2 preface only once all of it has arrived.
-    /// A client that stops within the preface is treated like one that sends no first request.
+    /// Creates a reader. `takes_http2` means that the listener also serves gRPC. The reader then waits for the whole
+    /// HTTP/2 preface before reporting it, so that the first request's timeout also covers a partial preface.
     pub(crate) fn new(budget: &std::sync::Arc<ByteBudget>, max_frame: usize, takes_http2: bool) -> FrameReader {
         let charge = budget.charge();
         FrameReader {

@@ -19,7 +19,7 @@ pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::bo
 /// once.
 const WINDOW_BYTES: u32 = 4 << 20;
 const MAX_STREAMS: u32 = 256;
-/// The time after which a frozen or unreachable peer is detected.
+/// How long a gRPC peer may be unresponsive before its connection is closed.
 const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Serves HTTP/2 on a connection until it ends.

@@ -64,7 +64,7 @@ impl Identity {
         self.auth = AuthState::Optional(server);
     }
 
-    /// Counts the connection as one that uses the listener's previous protocol.
+    /// Records in the metrics that this client still uses the security protocol that the listener is migrating from.
     pub(crate) fn count_previous_protocol(&mut self) {
         self.previous = Some(OfPreviousProtocol::count(&self.metrics, &self.peer));
     }

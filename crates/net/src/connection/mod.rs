@@ -40,15 +40,16 @@ use crate::{CloseReason, NetworkConfig, ResponseBudget};
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
 /// The time for a closing connection to complete earlier requests and write their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time for which a client may leave its responses unread while a memory budget is exhausted.
+/// While the request or response memory budget is exhausted, a client that reads none of its pending responses for this
+/// long is disconnected.
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
-/// How often a connection that holds budget checks whether the budget is used up.
+/// How often a connection with buffered data checks for an exhausted memory budget, which shortens its timeouts.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
 /// The timeout for starting HTTP/2 or sending the first request, if the connection uses a slot reserved for brokers.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
 /// The maximum size of the first Kafka request in a slot reserved for brokers.
 const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
-/// The maximum number of rounds in one poll, before yielding to the thread's other connections.
+/// The maximum number of read, dispatch and write rounds before a connection yields to the others on its thread.
 const MAX_ROUNDS: usize = 16;
 
 /// Prefix of the client id in requests that brokers send to each other in Kafka's protocol.
@@ -131,7 +132,7 @@ pub(crate) struct Connection {
     pipeline: Pipeline,
     output: Output,
     identity: Identity,
-    /// Whether a broker's request has arrived.
+    /// Whether a connection in a slot reserved for brokers has sent a request with a broker's client ID.
     is_from_broker: bool,
     timer: Pin<Box<Sleep>>,
     /// Wakes the connection when request memory is freed. Set only while the memory budget is exhausted.
@@ -139,7 +140,7 @@ pub(crate) struct Connection {
     admission: Admission,
     opened: Instant,
     last_progress: Instant,
-    /// When the server paused reading because of its own limits.
+    /// Since when the server has paused reading for backpressure. That time is excluded from the receive timeouts.
     paused: Option<Instant>,
     ending: Option<Ending>,
 }
@@ -216,7 +217,7 @@ impl Connection {
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
-        // Read more only once all buffered frames are dispatched. A read may hit EOF, after which none would be.
+        // Read again only after all buffered frames are dispatched, because an EOF would discard the remaining ones.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(reply) = self.pipeline.pop_complete() {
@@ -444,7 +445,7 @@ impl Connection {
         }
     }
 
-    /// When the connection ends if nothing happens, and the reason.
+    /// Returns the connection's earliest timeout, and the reason to report if it expires.
     fn deadline(&self) -> (Instant, End) {
         let config = &self.shared.config;
         if let Some(ending) = &self.ending {

@@ -19,10 +19,12 @@ pub(crate) struct Output {
     length: usize,
     /// Whether TLS may still hold bytes that were written.
     needs_flush: bool,
-    /// The written bytes of the first chunk, which stay in memory until the whole chunk is written.
+    /// How many bytes of the first chunk are already written. They stay charged to the response budget, because a chunk
+    /// is freed only as a whole.
     written_of_first: usize,
     memory: Reservation,
-    /// The unacknowledged bytes in the socket's send buffer at the last check. Each write resets this field.
+    /// The unacknowledged bytes in the socket's send buffer at the last check, or `None` after a write. A decrease
+    /// shows that a slow client is still reading.
     unacknowledged: Option<i32>,
 }
 

@@ -10,9 +10,8 @@ use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 
 /// The in-flight requests of one connection, in order of arrival.
 ///
-/// A request begins when every earlier one is complete (Kafka's mute). Requests that overlap
-/// (Produce) may begin while earlier ones of their kind wait: the first poll of each, which
-/// appends, still happens in order.
+/// As in Kafka, a request normally starts only when all earlier ones are complete. The exception is consecutive Produce
+/// requests: they append in order, but wait for replication concurrently.
 ///
 /// A reply that throttles its client mutes the pipeline: requests that have begun go on, and no
 /// other begins.

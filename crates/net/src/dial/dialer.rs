@@ -21,7 +21,7 @@ use crate::stream::Stream;
 const USE_KNOWN_AFTER: Duration = Duration::from_millis(20);
 /// The initial and maximum connect timeout. The timeout doubles after each attempt that times out.
 const CONNECT_TIMEOUTS: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(1200));
-/// The cache is cleared at this size, which exceeds the number of hosts in any cluster.
+/// The maximum number of entries in the DNS cache and in the map of connect timeouts. A full map is cleared.
 const MAX_NAMES: usize = 4096;
 
 pub(super) static DIALER: LazyLock<Dialer> = LazyLock::new(|| Dialer::new(system_lookup));

@@ -91,7 +91,7 @@ pub fn connect<'a>(host: &'a str, port: u16, security: &'a Security) -> BoxFutur
     Box::pin(async move { security.establish(DIALER.connect(host, port).await?, host, port).await })
 }
 
-/// The addresses of a host, given by name or address.
+/// Resolves a host name or IP address literal to IP addresses.
 ///
 /// # Errors
 /// The name is unknown.

@@ -118,7 +118,8 @@ impl Provider {
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })
     }
 
-    /// Blocks until `attempt` succeeds, fails permanently or times out. Safe to call inside a runtime.
+    /// Retries `attempt` with backoff until it succeeds, fails permanently or `max_backoff` has elapsed. Blocks the
+    /// caller, but uses its own thread and runtime, so it may be called inside another runtime.
     pub(crate) fn retry_at_startup<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
     where
         F: Future<Output = Result<T, ProviderError>>,

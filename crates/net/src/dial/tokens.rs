@@ -32,7 +32,8 @@ pub struct TokenSource {
 pub(super) struct Tokens {
     source: TokenSource,
     held: Mutex<Option<Held>>,
-    /// When the last request ended, and its result. Locked during a request.
+    /// The end time and result of the last token request, which is reused for [`REQUEST_PAUSE`]. The lock allows only
+    /// one request to the provider at a time.
     last_request: tokio::sync::Mutex<Option<(Instant, Result<AccessToken, ProviderError>)>>,
 }
 

@@ -25,7 +25,7 @@ pub struct PipelinedExchange {
     encoder: Encoder,
     outgoing: mpsc::Sender<Outgoing>,
     tasks: [JoinHandle<()>; 2],
-    /// The error that stopped the reading task. Not set if the peer simply closed the connection.
+    /// Why reading failed, to report to callers. Set only for invalid data and TLS errors, not for a lost connection.
     failure: Arc<OnceLock<io::Error>>,
 }
 

@@ -6,7 +6,7 @@ use raftsman_protocol::Request;
 
 use super::wire::ExchangeError;
 
-/// A connection that sends a request, and nothing else until the response arrives.
+/// Sends one request and waits for its response. This lets the SASL client run on both kinds of exchange.
 pub(crate) trait Ask: Send {
     fn ask<R: Request>(
         &mut self,
@@ -15,7 +15,7 @@ pub(crate) trait Ask: Send {
     ) -> impl Future<Output = Result<R::Response, ExchangeError>> + Send;
 }
 
-/// Keeps a connection's session alive.
+/// Re-authenticates an outgoing connection before its SASL session expires (KIP-368).
 pub(crate) trait Renewal: Send + 'static {
     /// Re-authenticates if the session is about to expire. Called before each request. An error closes the connection.
     fn renew_if_due(&mut self, connection: &mut impl Ask) -> impl Future<Output = io::Result<()>> + Send;

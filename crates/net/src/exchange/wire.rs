@@ -10,7 +10,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::stream::TLS_ALERT;
 
-/// Requests below this size are copied into one buffer. Larger requests are mostly one chunk of records.
+/// Requests below this size are copied into one buffer to save system calls. Larger requests are written chunk by
+/// chunk, so that their records are not copied.
 const MAX_COPIED_BYTES: usize = 16 << 10;
 /// The minimum free buffer space for a read.
 const READ_BYTES: usize = 16 << 10;

@@ -27,7 +27,8 @@ struct Limits {
     for_known: usize,
     /// The limit for each unknown address.
     per_address: usize,
-    /// The limit for each known address, which a whole cluster may share.
+    /// The connection limit for the address of a broker or controller. It is higher, because all nodes may run on one
+    /// host.
     per_known_address: usize,
 }
 

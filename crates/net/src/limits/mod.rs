@@ -22,8 +22,8 @@ use crate::{LimitsOfListener, NetworkConfig};
 /// How many of the connection slots reserved for brokers one address may use, capped at half of the reserve. The limit
 /// is needed because any client can hold such a slot until its first bytes show that it is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
-/// The number of concurrent authentications that a listener allows even when it is full, so that a few slow clients do
-/// not delay brokers.
+/// The lower bound for a listener's limit on unauthenticated connections. That limit shrinks as the listener fills up,
+/// and without this bound a few slow clients could delay brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits the number of connections: in total (`max.connections`), per listener, and per address
@@ -154,8 +154,9 @@ impl ConnectionLimits {
         }
     }
 
-    /// Takes a slot for an accepted connection. Returns `None` if its address has too many connections. The
-    /// inter-broker listener first tries a reserved slot, because the peer may be a broker.
+    /// Applies `max.connections.per.ip` to an accepted connection, and returns its slot or `None` to reject it. On the
+    /// inter-broker listener (`with_brokers`), a connection over the limit falls back to a reserved slot, because the
+    /// peer may be a broker.
     pub(crate) fn admit(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
         let limit = {
             let per_ip = self.per_ip.read();

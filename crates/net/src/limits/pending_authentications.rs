@@ -74,9 +74,8 @@ pub(crate) enum Overdue {
 impl PendingAuthentications {
     /// Evicts connections and waits until fewer than `limit` are pending.
     ///
-    /// Only silent connections are closed while handshakes wait for their threads. When thousands
-    /// of clients connect at once, each would otherwise be closed before its turn, and none would
-    /// get in.
+    /// While the handshake threads have a backlog, only connections that have sent nothing are evicted. Otherwise, in a
+    /// connection storm, every client would be evicted before its handshake could run.
     pub(crate) async fn make_space(&self, limit: usize, handshakes: &HandshakeThreads) {
         let without_handshakes = async {
             while !self.displace_silent(limit, Instant::now()) {

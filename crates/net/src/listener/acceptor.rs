@@ -43,8 +43,8 @@ pub(super) trait Protocol: Send {
 #[derive(PartialEq, Eq)]
 pub(super) enum Retry {
     After(Duration),
-    /// Retries with a backoff that grows to one second. From then on, waiting clients are disconnected, so that they
-    /// try another node instead of waiting for their own timeouts.
+    /// Retries with exponential backoff. If file descriptors are still exhausted when the backoff reaches one second,
+    /// each retry disconnects one queued client, so that the client tries another node instead of timing out.
     BackOffAndDisconnect,
 }
 

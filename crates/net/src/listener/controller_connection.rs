@@ -11,10 +11,10 @@ use tonic::transport::server::Connected;
 use crate::liveness::Liveness;
 use crate::stream::Stream;
 
-/// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that has sent these bytes
-/// gets pings, and is disconnected if it does not respond.
+/// How many bytes a peer must send before the handshake timeout: the HTTP/2 preface and the header of the SETTINGS
+/// frame. After that, keep-alive pings detect an unresponsive peer.
 const BEGINNING_BYTES: usize = 24 + 9;
-/// The time after which a frozen or unreachable peer is detected.
+/// How long a gRPC peer may be unresponsive before the controller closes its connection.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.

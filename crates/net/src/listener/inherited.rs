@@ -18,7 +18,8 @@ const VARIABLE: &str = "RAFTSMAN_INHERITED_SOCKETS";
 static INHERITED: Mutex<BTreeMap<SocketAddr, TcpListener>> = Mutex::new(BTreeMap::new());
 
 impl ListeningSocket {
-    /// Lets the process of `command` inherit sockets. Drop the sockets before starting any other process.
+    /// Makes the child process of `command` inherit `sockets`. Drop the sockets before starting any other process,
+    /// which would inherit them too.
     ///
     /// # Errors
     /// A system call failed.

@@ -59,8 +59,8 @@ impl ListeningSocket {
         Ok(TcpListener::from(socket).into())
     }
 
-    /// Lets [`serve_http`](super::serve_http) require TLS on this socket. The other protocols take
-    /// a [`ListenerSecurity`](crate::ListenerSecurity).
+    /// Enables HTTPS on this socket if `https` is set. Only [`serve_http`](super::serve_http) uses this setting. Kafka
+    /// and gRPC listeners configure TLS with a [`ListenerSecurity`](crate::ListenerSecurity).
     pub fn with_tls(self, https: Option<Arc<ServerTls>>) -> ListeningSocket {
         ListeningSocket { https, ..self }
     }

@@ -17,8 +17,8 @@ use crate::clock::time_until;
 use crate::dispatcher::MIN_HEADER_BYTES;
 use crate::dispatcher::Peer;
 
-/// The first SaslHandshake version after which tokens are sent in SaslAuthenticate requests. After version 0, tokens
-/// are sent as raw frames.
+/// The first SaslHandshake version with which clients wrap SASL tokens in SaslAuthenticate requests. Clients that use
+/// version 0 send the tokens as raw frames.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
 /// The minimum and maximum session lifetime. A lifetime of zero would tell the client that the session never expires,
 /// and the Java client needs the lifetime in nanoseconds to fit into 63 bits.
@@ -47,7 +47,8 @@ enum Stage {
 
 enum Progress {
     Running(ServerAuthenticator),
-    /// The client was sent this error in a challenge, and has to acknowledge it.
+    /// An OAuth token was rejected. As RFC 7628 requires, the error was sent as a challenge, and authentication fails
+    /// with this message once the client acknowledges it.
     Failed(&'static str),
 }
 

@@ -110,7 +110,7 @@ impl SaslServer {
         self.mechanisms.iter().map(|(mechanism, _)| *mechanism)
     }
 
-    /// Whether the listener takes users from the metadata.
+    /// Whether a SCRAM mechanism is enabled, in which case the listener needs the credentials in the cluster metadata.
     pub fn has_scram(&self) -> bool {
         self.mechanisms().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
     }
@@ -142,7 +142,7 @@ impl SaslServer {
         false
     }
 
-    /// Runs a client's SASL exchange with this listener, without a connection.
+    /// Checks whether this listener would accept `auth`, by running the SASL exchange in memory.
     ///
     /// # Errors
     /// Why the client would be rejected.

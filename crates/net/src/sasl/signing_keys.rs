@@ -14,7 +14,7 @@ use crate::runtime::{block_on, current_thread};
 /// failed fetch.
 pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(10);
 
-/// Where the keys come from (JWKS).
+/// The OAuth provider's JWKS endpoint, which serves the keys for verifying tokens, and how to refresh them.
 #[derive(Debug, Clone)]
 pub struct KeySource {
     pub provider: Provider,

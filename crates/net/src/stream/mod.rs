@@ -24,7 +24,7 @@ use crate::provisional::ProvisionalAuth;
 /// A connection, accepted or dialled. No other type reads from a socket or writes to one. With TLS,
 /// written bytes may stay in a buffer until the stream is flushed.
 pub struct Stream {
-    /// Bytes that were read by one protocol and belong to the next.
+    /// Bytes that were pushed back for the next read, such as an HTTP/2 preface that the Kafka frame reader consumed.
     unread: Bytes,
     transport: Transport,
     /// When an outgoing connection has to re-authenticate.

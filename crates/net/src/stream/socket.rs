@@ -21,7 +21,8 @@ pub(super) struct Socket {
     pub(super) read_bytes: usize,
     /// Bytes that rustls has not read yet. The buffer is freed when empty.
     read_ahead: BytesMut,
-    /// How many more bytes the client may send, during a handshake.
+    /// How many more bytes the client may send before its TLS handshake is rejected as too large. `None` outside a
+    /// server-side handshake.
     pub(super) allowance: Option<usize>,
 }
 

@@ -33,7 +33,8 @@ pub(crate) struct ListenerState {
     rejections: SharedLogLimiter,
 }
 
-/// Takes over a connection that has begun HTTP/2, with its caller and the guards for its limits and metrics.
+/// A callback that passes an HTTP/2 connection to a gRPC server on another runtime. Its last argument must be kept
+/// until the connection closes, because it counts the connection in the limits and metrics.
 pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, Box<dyn Send>) + Send + Sync>;
 
 /// Where a listener's HTTP/2 is served.

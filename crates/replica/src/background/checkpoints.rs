@@ -12,7 +12,7 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 
-/// The pause between two early checkpoints is this duration multiplied by the broker's number of replicas.
+/// Rate-limits [`EarlyCheckpoints`]: the pause after one is this duration times the broker's number of replicas.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
 
 /// Writes checkpoints ahead of the regular interval when replicas receive their first records. A checkpoint

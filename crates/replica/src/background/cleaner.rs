@@ -12,9 +12,9 @@ use crate::config::CleanerConfig;
 use crate::manager::Replicas;
 use crate::partition::{CompactionRun, Partition};
 
-/// The longest wait between two checks whether the thread should stop.
+/// The longest that a throttled compaction sleeps before it checks its I/O rate and the stop flag again.
 const MAX_THROTTLE_WAIT: Duration = Duration::from_millis(500);
-/// The I/O rate is measured over this time.
+/// The window over which the I/O rate is measured for `log.cleaner.io.max.bytes.per.second`.
 const THROTTLE_WINDOW: Duration = Duration::from_secs(1);
 /// The smallest buffer for a scan or a copy, however small `log.cleaner.io.buffer.size` is.
 const MIN_IO_BUFFER_BYTES: usize = 4 << 10;

@@ -7,7 +7,7 @@ use raftsman_types::TopicIdPartition;
 /// every log that is due then gets one turn.
 #[derive(Debug, Default)]
 pub(crate) struct CompactionQueue {
-    /// The logs that remain in this round, in reverse order.
+    /// The logs that remain in this round. The last one is compacted next.
     round: Vec<TopicIdPartition>,
     /// Logs that are being compacted.
     busy: HashSet<TopicIdPartition>,

@@ -19,7 +19,8 @@ use crate::partition::isr_queue;
 use crate::scrub::schedule::ScrubSettings;
 use crate::streams::dialer;
 
-/// Threads flush, compact and do the housekeeping; tasks on the runtime talk to other nodes.
+/// Runs the replicas' background work: flushes, compaction and housekeeping on OS threads, and network I/O in tokio
+/// tasks.
 pub(crate) struct Threads {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,

@@ -14,8 +14,8 @@ use crate::background::checkpoints::{
 use crate::manager::Replicas;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 
-/// The interval at which leaders check their timers, and at which streams are checked that wait for a quota
-/// or have a new high watermark to send.
+/// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
+/// throttled replication streams, and sends pending high watermark updates.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// The time limit for removing deleted replicas' files in one run, so that other housekeeping is not delayed.
 const REMOVAL_TIME: Duration = Duration::from_millis(25);

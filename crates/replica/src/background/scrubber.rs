@@ -1,4 +1,5 @@
-//! Reads all replicas of a log directory once in each `log.scrub.interval.ms`, on a thread of its own.
+//! The scrubber: a thread per log directory that finds silent corruption by reading and verifying every replica once
+//! per `log.scrub.interval.ms`.
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
@@ -15,13 +16,14 @@ use crate::scrub::schedule::{ScrubProgress, rank};
 /// The delay before scrubbing starts, because a restarted broker needs its disks to catch up. Capped at the scrub
 /// interval.
 const STARTUP_DELAY: Duration = Duration::from_secs(300);
-/// Sleeps are limited, because the wall clock may jump while the thread sleeps.
+/// The longest sleep before the scrubber checks again whether a pass is due, because the wall clock may jump.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// After this many attempts at one segment, the pass continues with the next replica.
 const MAX_ATTEMPTS: usize = 10;
-/// The scrubber uses the disk for at most a fifth of the time.
+/// The scrubber pauses at least this many times as long as it has read, so it uses at most a fifth of the disk's
+/// time.
 const YIELD_FACTOR: u32 = 4;
 
 /// Loads a directory's scrub progress and publishes it for status reports. Called before the thread starts.

@@ -1,5 +1,5 @@
-//! Writes the batches in a directory's journal to their segments, so that the journal can be used
-//! again. One thread for each log directory does it, beside the flushes.
+//! Frees journal space by writing the journalled batches to their segment files. Each log directory has a thread for
+//! this, which runs concurrently with its flush thread.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -11,8 +11,8 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 
-/// One step writes up to this many logs or bytes, and a pause follows. If everything were written in one step, the
-/// journal's writes would wait behind it.
+/// A journal rotation pauses for `PAUSE` each time it has written this many logs or bytes. Otherwise group commits
+/// would queue behind all its writes to the disk.
 const MAX_STEP_LOGS: usize = 8;
 const MAX_STEP_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(2);

@@ -1,4 +1,5 @@
-//! Whether this broker has caught up since its start, so that a rolling update may stop the next one.
+//! Tracks whether this broker's replicas have rejoined their ISRs since startup, which tells a rolling restart when
+//! it may stop the next broker.
 
 use std::collections::BTreeSet;
 

@@ -22,8 +22,8 @@ use crate::bookkeeping::record_times::Position;
 use crate::partition::Partition;
 use crate::publish::address_of;
 
-/// The longest time that one request spends on lookups in the logs' files. Positions are looked up
-/// in the order of the request. The time is well below the timeout of a broker that asks a leader.
+/// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the
+/// timeout that a broker uses when it asks a leader for consumer lag.
 const FILE_LOOKUPS: Duration = Duration::from_millis(200);
 /// The time limit for reading record timestamps from disk after a response, to cache them for the next request.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);

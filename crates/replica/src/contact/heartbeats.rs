@@ -104,10 +104,9 @@ impl Contact {
     /// Whether requests that wait for a commit keep waiting. They wait half a session longer than
     /// [`may_serve`](Self::may_serve) allows new requests.
     ///
-    /// If a controller has died, another one is usually active by then and clients need not notice.
-    /// Failing all requests at the end of the session would make every client ask for the new
-    /// leaders. librdkafka might ask the very broker that is paused, and would then wait until that
-    /// broker continues.
+    /// The grace period usually covers a controller failover, so that clients do not notice it. Failing all requests
+    /// when the session expires would make every client refresh its metadata. librdkafka might send that request to
+    /// the unresponsive broker, and would then block until that broker resumes.
     pub fn may_wait(&self, now: MonotonicTime, confirmation: FollowerConfirmation) -> bool {
         let rule = self.rule.lock();
         let max_wait = self.session_timeout / 2;

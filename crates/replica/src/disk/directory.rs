@@ -46,8 +46,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub turns: TurnSchedule,
-    /// Locked while replicas are closed for a later undelete. The journal is not released meanwhile,
-    /// because it may have the only copy of their last records.
+    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. It stops journal space
+    /// from being released, because the journal may have the only copy of their last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
     /// Whether a thread is checking that another disk works while this one hangs.
@@ -77,8 +77,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
 
 /// The interval between log lines about too many open files.
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// This many logs may be flushed together even if the limit of open files is low. With this many,
-/// one sync of the whole volume costs little per log.
+/// The lower bound of [`Directory::max_logs_per_flush`], however low the open file limit is. It spreads the cost of
+/// syncing the whole volume over enough logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
 
 /// The offsets of all replicas in a directory, as written to its checkpoint files.
@@ -132,7 +132,8 @@ impl<O: DirectoryOwner> Directory<O> {
         self.io_threads().is_some_and(|threads| self.disk.is_hung(now, threads.longest_wait()))
     }
 
-    /// Whether a blocked write may hold the lock of a replica. Failing the directory releases such a write.
+    /// Whether a write hangs on the disk, possibly while it holds a replica's lock. Always false once the directory
+    /// is offline, because that unblocks the writer.
     pub fn is_write_stuck(&self) -> bool {
         self.disk.is_write_stuck() && !self.is_offline()
     }
@@ -156,7 +157,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.before_write(bytes).unwrap_or_else(|| self.check_space_for(bytes)) >= needed
     }
 
-    /// Whether a file of this size leaves the reserve free. Blocks on the disk.
+    /// Whether a file of `bytes` fits on the disk without using the reserved space. Blocks on the disk.
     pub fn fits_above_reserve(&self, bytes: u64) -> bool {
         self.check_space_for(bytes as usize);
         let space = self.files.file_system().space(&self.path);

@@ -1,6 +1,6 @@
-//! The generation of a log directory: a stored number that rises at each registration, with each
-//! checkpoint of new records, and before a shutdown. The controllers remember it, so they recognize
-//! a directory that was restored from an older copy.
+//! Detects a log directory that was restored from an old backup or disk snapshot. Each directory stores a counter,
+//! its generation, which rises at each broker registration, with each checkpoint of new records, and before a
+//! shutdown. A directory is stale if its generation is lower than the one that the controllers have recorded.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

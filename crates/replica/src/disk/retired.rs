@@ -15,7 +15,7 @@ const MAX_FILES_PER_STEP: usize = 32;
 pub(crate) struct RetiredReplicas {
     /// The directories, with the time of their removal.
     waiting: Mutex<BTreeSet<(MonotonicTime, PathBuf)>>,
-    /// Held while files are removed, because a thread that needs their disk space removes them, too.
+    /// Serializes file removal between the housekeeping thread and writers that need the disk space immediately.
     removing: Mutex<()>,
 }
 

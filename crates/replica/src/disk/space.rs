@@ -3,12 +3,12 @@ use std::sync::atomic::{AtomicI64, AtomicU8, AtomicU64, Ordering};
 
 use raftsman_log::fs::FileSystem;
 
-/// The reserve is at most the volume's size divided by this.
+/// Caps the reserved disk space (`log.dirs.reserved.bytes`) at 1/20 of the volume.
 const RESERVE_PART: u64 = 20;
 /// The most bytes to write before the next free space check, even on an empty disk: other programs may fill it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
-/// Disk space is reclaimed when the free space above the reserve falls below the volume's size divided by this. On a
-/// large volume, that quotient is capped at `CHECK_EVERY_BYTES`.
+/// Sets the margin at which deleted replicas are removed early to free disk space: when less than 1/100 of the volume
+/// is free beyond the reserve. That amount is capped at `CHECK_EVERY_BYTES`, but is at least a tenth of the reserve.
 const MARGIN_PART: u64 = 100;
 
 /// The value of `free_bytes` before the first check. No volume is this large.

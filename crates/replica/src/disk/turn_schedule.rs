@@ -7,8 +7,8 @@ use raftsman_types::MonotonicTime;
 
 /// The longest wait between journal rotations under load. Each segment then gets few and large writes.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
-/// The delay from the last flush to the next journal rotation. It is short, so that tools that read segments
-/// soon see new records.
+/// A journal is rotated once it has been idle for this long. The delay is short, so that tools that read segment
+/// files soon see new records.
 const QUIET_WAIT: Duration = Duration::from_millis(200);
 /// The delay before a journal rotation is retried after the disk was full or too many files were open.
 const RETRY_WAIT: Duration = Duration::from_secs(1);

@@ -15,10 +15,9 @@ const HUNG_FACTOR: u32 = 5;
 /// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when
 /// a group commit begins, makes progress and ends.
 ///
-/// A disk without any progress for `max_wait` counts as stalled, because acks wait for it on a
-/// leader and on every in-sync follower. It counts as stalled until it has worked normally for as
-/// long as the stall lasted. Otherwise a disk that stalls again and again would take its replicas
-/// offline each time.
+/// A disk counts as stalled after `max_wait` without progress. The broker then asks to be fenced, because the disk
+/// delays acks on leaders and in-sync followers alike. A recovered disk still counts as stalled for as long as the
+/// stall lasted, up to [`MAX_PROBATION`], so that repeated stalls do not cause a failover each.
 ///
 /// A long gap between checks does not count as a stall. The disk is checked with every heartbeat, so a gap
 /// means that this process was paused (or sent no heartbeats, and is fenced for that).

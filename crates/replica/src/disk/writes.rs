@@ -2,8 +2,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use raftsman_types::MonotonicTime;
 
-/// The number of slots, which exceeds the number of threads that write to one directory at the same time. A write
-/// without a free slot is not watched.
+/// How many concurrent writes to one log directory can be watched for stalls. Any further write proceeds unwatched.
 const SLOTS: usize = 64;
 const FREE: u64 = 0;
 

@@ -7,8 +7,8 @@ use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::requests::waiters::ChangedPartitions;
 
-/// Waits for new records in several partitions, for a long poll or for all fetches of a session.
-/// The reader chooses a number for each partition.
+/// Waits for new records in several partitions, for one long-polling Fetch or a whole fetch session. The caller gives
+/// each watched partition a number, by which [`take_changed`](Self::take_changed) reports it.
 #[derive(Default)]
 pub struct DataWaiter {
     changed: Arc<ChangedPartitions>,

@@ -11,9 +11,9 @@ use crate::partition::Partition;
 use crate::partition::core::Core;
 
 impl ReplicaManager {
-    /// Records the controller's response to a heartbeat that was sent at `sent`. This broker is certain of its
-    /// leaderships for one session from then on. Returns whether the response counts as contact. It does not if the
-    /// broker was fenced and its metadata does not show that yet.
+    /// Records the controller's response to a heartbeat that was sent at `sent`, which confirms this broker's
+    /// leaderships for one session timeout from then. Returns false, and confirms nothing, if the broker was fenced
+    /// and its metadata does not show that yet.
     pub fn on_controller_response(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
         let core = &self.inner.core;
         core.on_controller_response(core.now() - sent.elapsed(), response)
@@ -104,8 +104,8 @@ pub struct ProofOfLeadership {
 }
 
 impl ProofOfLeadership {
-    /// Whether the followers have confirmed the leader, or no longer can. In the second case the leader rejects the
-    /// request.
+    /// Whether the wait has ended: the followers have confirmed the leadership, or no longer can. In the second case
+    /// the leader rejects the waiting request.
     pub fn is_over(&self) -> bool {
         !self.partition.awaits_proof(self.since)
     }

@@ -39,8 +39,8 @@ use crate::{
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
-/// How long DeleteRecords waits for this broker's own disk, or for the controller, whatever timeout
-/// the client sets. The client's timeout is for the followers.
+/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered, even if
+/// the request's timeout is shorter. The request's timeout limits the wait for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All replicas on this broker. Clones refer to the same manager.
@@ -76,8 +76,8 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
-    /// Whether some replicas were retained because the metadata is outdated, and are not renamed as strays yet. Changed
-    /// under the `publishing` lock.
+    /// Whether this broker still has replicas that outdated metadata assigns to other brokers. They are renamed to
+    /// `*-stray` once deletion is resumed. Changed under the `publishing` lock.
     pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,

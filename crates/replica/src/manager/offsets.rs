@@ -10,12 +10,12 @@ use tokio::time::{Instant, timeout_at};
 use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
 
-/// The longest wait for object storage, whatever a setting says.
+/// The upper limit for the timeout of offset lookups in object storage, whether configured or set by the client.
 const MAX_BUCKET_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl ReplicaManager {
-    /// Completes when all records that were acknowledged to producers have been committed, when that will not happen,
-    /// or at the deadline.
+    /// Waits until the high watermark has passed the records produced so far with acks=0 or acks=1, so that their
+    /// producers can read them back. Also completes if they cannot be committed, or at the deadline.
     pub fn wait_for_acked_commit(
         &self,
         at: TopicIdPartition,

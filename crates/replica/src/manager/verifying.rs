@@ -1,5 +1,5 @@
-//! Scrubs that an operator asks for, and the state of the periodic ones. A verification keeps no
-//! state on the broker: each call continues at the offsets that the one before has returned.
+//! On-demand verification of replicas, and the status of the periodic scrubs. The broker keeps no state for a
+//! verification: the caller resumes it with the offsets that the previous call returned.
 
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use crate::partition::{LogExtent, Partition, ScrubError};
 use crate::scrub::pacer::Pacer;
 use crate::{Corruption, RepairStatus, ReplicaManager};
 
-/// A call of `verify` opens no further segment after this time.
+/// The time budget of one `verify` call. When it is used up, the call finishes its current segment and returns.
 const CALL_DURATION: Duration = Duration::from_secs(1);
 const MAX_DIGESTS: i64 = 64;
 
@@ -47,7 +47,8 @@ pub struct Verified {
     pub is_complete: bool,
     pub read_bytes: u64,
     pub rebuilt_files: usize,
-    /// The end of the last gap, or of the last batch that compaction has changed.
+    /// The offset below which replicas may legitimately have different digests: the end of the last offset gap, or of
+    /// the last batch that compaction has rewritten.
     pub rewritten_offset: Offset,
     /// One digest for each equal part of the compared range. A digest is a sum over batches, so it does not
     /// depend on where a replica has rolled its segments, and the digests of several steps can be added.
@@ -109,8 +110,8 @@ impl ReplicaManager {
         status
     }
 
-    /// Runs the steps in order, as many as time allows. Blocks for at least one segment, unless `describe_only` is set,
-    /// which reads nothing.
+    /// Verifies the replicas in `steps`, in order, for about a second, so there may be fewer results than steps.
+    /// Blocks on the disk. With `describe_only`, reads nothing and reports only each log's extent and known problems.
     pub fn verify(&self, steps: &[VerifyStep], bytes_per_second: u64, describe_only: bool) -> Vec<Verified> {
         let scrubber = &self.inner.core.scrubber;
         let findings = self.repair_status().findings;

@@ -12,11 +12,11 @@ use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
 const MAX_STEP_BYTES: usize = 1 << 20;
-/// A copy is flushed each time it has grown by this much, so that the final flush is short.
+/// The future replica is flushed each time it has grown by this much, to shorten the final flush, which delays acks.
 const FLUSH_BYTES: usize = 32 << 20;
-/// The pause while the quota is used up.
+/// How long a move pauses when its quota (`replica.alter.log.dirs.io.max.bytes.per.second`) is used up.
 const THROTTLED: Duration = Duration::from_millis(100);
-/// The pause while a complete copy waits for the controller to record its directory.
+/// How often a caught-up move checks whether the controller has recorded the replica's new log directory.
 const UNRECORDED: Duration = Duration::from_millis(20);
 /// The backoff after a failed attempt to replace the replica's log with its copy.
 const RETRY: Duration = Duration::from_millis(50);

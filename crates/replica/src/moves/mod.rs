@@ -20,7 +20,7 @@ use crate::moves::directory_move::{DirectoryMove, MoveProgress};
 use crate::partition::core::{Core, Directory};
 use crate::partition::{CopyError, Partition};
 
-/// The most entries in `MovesState::chosen`.
+/// The most log directory choices (AlterReplicaLogDirs) that are remembered for replicas not yet on this broker.
 const MAX_CHOSEN: usize = 100_000;
 
 /// All moves between the log directories of this broker.
@@ -32,7 +32,7 @@ pub(crate) struct Moves {
 
 #[derive(Default)]
 struct MovesState {
-    /// The copies that are being made, and unused ones that were found at startup.
+    /// The future replicas: those of running moves, and leftover ones that were found at startup.
     copies: Vec<Arc<Partition>>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,

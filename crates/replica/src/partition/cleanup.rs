@@ -1,5 +1,5 @@
-//! The operations that remove data because a policy says so. They are reached only through
-//! [`Cleanup`], which looks the policy up while the replica is locked.
+//! Retention, compaction and producer expiry. They are reachable only through [`Cleanup`], which checks the topic's
+//! current settings under the replica's lock, so that stale settings never delete data.
 
 use std::ops::Range;
 use std::sync::Arc;

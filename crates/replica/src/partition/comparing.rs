@@ -1,4 +1,4 @@
-//! Logs whose leader epochs do not fit the metadata, as after a restored backup.
+//! Handles logs whose leader epochs conflict with the metadata, for example after a metadata backup was restored.
 //!
 //! A replica whose log is ahead of the metadata asks the controller to raise the leader epoch. That
 //! does not help a replica that was away while its epochs were handed out a second time, so a
@@ -16,8 +16,8 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::MAX_COLD_READS;
 use crate::incidents::Incident;
 
-/// The most epochs by which the controller is asked to raise a leader epoch. The controller writes a record for each
-/// epoch.
+/// How far the metadata's leader epoch may be behind the log's for the controller to be asked to raise it. A larger
+/// gap suggests a corrupt log, and the controller would have to write one record per epoch.
 const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
 /// The capacity of `KnownBatches`. Several followers may each need a different batch at the same time.

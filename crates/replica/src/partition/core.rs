@@ -41,8 +41,8 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub findings: Findings,
-    /// Corrupt objects in tiered storage, by their first offsets. `findings` has the counters for both segments and
-    /// objects.
+    /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the metrics of
+    /// `findings`, together with corrupt local segments.
     pub object_findings: Findings,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
@@ -261,7 +261,7 @@ impl TicksStreams<FetchStream> for Core {
 #[derive(Default)]
 pub(crate) struct HousekeepingQueue {
     work: Mutex<HousekeepingWork>,
-    /// Followers whose leaders have none of their records.
+    /// Local follower replicas that have no record in common with their leaders, and are waiting to be replaced.
     diverged: Mutex<Vec<Weak<Partition>>>,
     changed: Condvar,
 }

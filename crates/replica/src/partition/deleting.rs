@@ -64,8 +64,8 @@ impl Partition {
         }
     }
 
-    /// Rolls and deletes segments as the topic's settings say, but deletes only committed records, and of a
-    /// tiered topic only those that are in object storage.
+    /// Applies the topic's retention settings: rolls the active segment if it is due, and deletes old segments.
+    /// Records are kept until they are committed and, in a tiered topic, copied to object storage.
     pub fn apply_retention(self: &Arc<Self>) {
         self.delete_segments_below_start();
         let mut total = DeletedSegments::default();

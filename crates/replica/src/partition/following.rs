@@ -18,7 +18,7 @@ use crate::partition::core::FetchStream;
 type Events = SmallVec<[FollowerEvent; 2]>;
 
 thread_local! {
-    /// An empty list that is reused, so that a step does not allocate.
+    /// A reusable buffer for the effects of the follower's state machine, so that a step does not allocate.
     static EFFECTS: Cell<Vec<FollowerEffect>> = const { Cell::new(Vec::new()) };
 }
 
@@ -134,8 +134,8 @@ impl Partition {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // Ignore an unknown message from a leader of a newer version. It cannot be a response
-            // to this version's requests.
+            // Ignore a message type that only a newer leader knows. The follower is not waiting for it, because it
+            // cannot be the response to a request of this version.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
@@ -247,7 +247,7 @@ impl Partition {
     }
 
     fn follow_truncation(self: &Arc<Self>, state: &mut ReplicaState, leader: BrokerId, to: Offset) -> Events {
-        // Corrupt batches may hide the truncation point, so the repair comes first.
+        // Postpone the truncation until the log is repaired, because corrupt batches may hide the truncation point.
         if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
             return smallvec![FollowerEvent::AppendRejected];
         }
@@ -302,8 +302,8 @@ impl Partition {
                     log_end_offset: state.log.log_end_offset(),
                     last_epoch: state.latest_epoch(),
                 };
-                // If the leader's log starts within its first batch, this log is restarted to hold
-                // the whole batch.
+                // The append resets this log if the leader's log start offset is in the middle of the first batch, so
+                // that the whole batch can be stored.
                 let begun_anew = state.log.generation() != generation;
                 // Events are taken from the end of the list.
                 begun_anew.then(|| self.recheck_durable_log_start(state)).into_iter().chain([appended]).collect()

@@ -11,7 +11,7 @@ use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 
-/// The most changes in one request, so that they fit into one metadata entry.
+/// The maximum number of ISR changes per AlterPartition request, so that they fit into one metadata log entry.
 const MAX_BATCH: usize = 1000;
 
 /// The queue of ISR changes for the controller. A change is sent immediately if no request is in

@@ -19,7 +19,7 @@ use crate::partition::core::SendStream;
 use crate::requests::waiters::CommitOutcome;
 
 thread_local! {
-    /// An empty list that is reused, so that a step does not allocate.
+    /// A reusable buffer for the effects of the leader's state machine, so that a step does not allocate.
     static EFFECTS: Cell<Vec<LeaderEffect>> = const { Cell::new(Vec::new()) };
 }
 
@@ -151,7 +151,7 @@ impl Partition {
         }
     }
 
-    /// Handles the controller's response to a proposal, or the lack of one.
+    /// Handles the outcome of an AlterPartition request, which may be that the controller did not respond.
     pub fn on_isr_response(
         self: &Arc<Self>,
         leader_epoch: LeaderEpoch,
@@ -164,12 +164,13 @@ impl Partition {
         {
             self.step_leader(&mut state, LeaderEvent::IsrResponse { partition_epoch, response });
         } else if state.epoch_request.is_some() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
-            // The request is repeated until the metadata shows its result.
+            // Schedule a tick, which repeats the request for a higher leader epoch until the metadata has one.
             self.core.housekeeping.leader(Arc::clone(self));
         }
     }
 
-    /// Does the replica's work that depends on time.
+    /// Runs the replica's timers: expires a move's flush hold, repeats a pending leader epoch request, ticks the
+    /// leader's state machine, and schedules a flush if one is due.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);

@@ -256,7 +256,8 @@ enum LookupStart {
     Lookup(TimestampLookup),
     /// No record has this timestamp or a later one.
     Nothing,
-    /// The required index could not be kept in memory, or the operating system cannot tell whether it is cached.
+    /// The index could not be loaded without the replica's lock, so the lookup has to run under the lock. Either the
+    /// index did not stay in memory, or the operating system cannot tell whether it is cached.
     TooCold,
 }
 

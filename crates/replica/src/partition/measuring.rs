@@ -8,7 +8,7 @@ use crate::metrics::ReplicaMeasures;
 /// The committed records that a consumer at some offset has not read yet.
 pub(crate) struct RecordsAhead {
     pub records: Offset,
-    /// The offset of the first of these records that still exists.
+    /// The offset of the first unread record that is still in the local log.
     pub first: Offset,
     /// The time of the record at `first`, as in [`raftsman_log::Log::recent_time_of`], if it is among the
     /// recent records.

@@ -15,7 +15,7 @@ use super::{Partition, ReplicaState};
 use crate::settings::TopicSettings;
 use crate::{Acks, AppendError, Appended, MirrorChange, MirrorLog, RecordsDeleted};
 
-/// The most bytes in one append, unless a single batch is larger.
+/// The maximum bytes of mirrored batches in one log append. A larger batch is appended alone.
 const APPEND_BYTES: u64 = 1 << 20;
 
 impl Partition {
@@ -25,9 +25,9 @@ impl Partition {
         Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, records: Vec::new() })
     }
 
-    /// Returns a placeholder result if a transaction marker must not be written to this mirror topic. A local
-    /// transaction can include a mirror topic that has rejected its records. Writing the marker would shift the
-    /// mirrored offsets, and returning an error would keep the transaction open.
+    /// Skips a local transaction's marker on a mirror topic: returns a placeholder result, or `None` if the marker
+    /// has to be written. A transaction can include a mirror topic even though the topic rejected its records.
+    /// Writing the marker would shift the mirrored offsets, and an error would keep the transaction open.
     pub(super) fn skip_marker_in_mirror(
         &self,
         state: &ReplicaState,
@@ -183,8 +183,8 @@ impl Partition {
         moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
     }
 
-    /// Truncates a follower's log. Each replica compacts independently, so each one decides for itself
-    /// what it can keep after a rewind.
+    /// Truncates a follower's log. If a mirror topic's rewind removes committed records, this may empty the log (see
+    /// `truncate_committed`). Each replica decides that itself, because each one compacts independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
@@ -225,7 +225,8 @@ fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
     };
     if !may_be_compacted(log, to) {
         log.truncate_to(to)?;
-        // A truncated abort marker may have let compaction remove the records of its transaction.
+        // Removing an abort marker reopens its transaction, whose records compaction may already have removed. So
+        // check again from the start of the oldest open transaction.
         if !may_be_compacted(log, log.last_stable_offset()) {
             return Ok(());
         }

@@ -92,7 +92,7 @@ struct ReplicaState {
     /// The log end when the checkpoint files were last written.
     end_at_checkpoint: Offset,
     readers: ReadWaiters,
-    /// Requests that wait for the low watermark.
+    /// DeleteRecords requests that wait for the low watermark to reach their offset.
     deletions: CommitWaiters,
     /// The log start that would be restored after a crash.
     durable_log_start: Offset,
@@ -107,8 +107,8 @@ struct ReplicaState {
     compaction_guard: CompactionGuard,
     /// The offset after the last record that was acknowledged to a producer as written. It may not be committed yet.
     acked_end: Offset,
-    /// New metadata that changes this leader's durability to `Written`. It is applied once all
-    /// deferred records are written.
+    /// A metadata update that switches this leader's durability to `Written`, postponed until the records that are
+    /// buffered in memory have been written to the log files.
     pending_view: Option<Box<LeadershipView>>,
     /// The pending request for a higher leader epoch. Set while the metadata's epoch is too low for this log.
     epoch_request: Option<Box<IsrProposal>>,
@@ -139,7 +139,8 @@ struct LeaderRole {
 struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
-    /// Whether the leader's compaction may be why it rejected the last subscription.
+    /// Whether this log ended within the leader's compacted range when the leader last rejected a subscription. If
+    /// so, discarding the whole log is expected and is not treated as data loss.
     is_behind_compaction: bool,
 }
 
@@ -235,7 +236,7 @@ impl Partition {
         }
     }
 
-    /// Counts an incident of this partition for the broker's log.
+    /// Reports an incident on this partition, to be summarized in the broker's log output.
     pub fn incident(&self, incident: Incident) {
         self.core.incident_in(self.at, incident, || self.name());
     }
@@ -344,8 +345,8 @@ impl Partition {
         Ok(())
     }
 
-    /// Writes a follower's buffered records if `durability` is `Written`, because acks then no
-    /// longer wait for a flush. Records that cannot be written now are not acked.
+    /// Writes a follower's buffered records to the log files if `durability` is `Written`. In that mode only written
+    /// records are acked, and no flush may follow that would write them.
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
             self.write_out(state);

@@ -17,7 +17,7 @@ use crate::settings::TopicSettings;
 
 /// The maximum time for which a replica's reported flushed offset is frozen at the end of a move.
 const MAX_HOLD: Duration = Duration::from_millis(500);
-/// The most bytes that are copied while the replica is locked.
+/// The maximum bytes for the final catch-up of a move, which holds the replica's lock and so blocks appends.
 const MAX_LAST_BYTES: usize = 4 << 20;
 
 /// The version of a moving replica's log. It changes whenever records that were already copied may
@@ -50,7 +50,7 @@ pub(crate) enum CopyRead {
     Changed,
 }
 
-/// How a copy relates to the log that it is made from.
+/// The result of checking a future replica for divergence from the current replica's log.
 pub(crate) struct CopyComparison {
     pub logs: LogComparison,
     pub version: LogVersion,
@@ -59,7 +59,7 @@ pub(crate) struct CopyComparison {
     pub producers: Bytes,
 }
 
-/// Why a copy cannot continue.
+/// Why copying a replica to another log directory cannot continue.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum CopyError {
     #[error("the replica is not available any more")]

@@ -11,7 +11,7 @@ use crate::disk::MAX_COLD_READS;
 use crate::requests::waiters::ChangedPartitions;
 use crate::{FetchError, FetchRead, Fetched, Isolation};
 
-/// The aborted transactions in the records that were read, if the client asked for them.
+/// The aborted transactions that overlap the fetched records. `None` unless the fetch is `read_committed`.
 type AbortedTransactions = Option<Vec<AbortedTransaction>>;
 
 /// Where the records of a fetch are.
@@ -128,7 +128,7 @@ impl Partition {
         let (start, end) = (state.start(), state.log.log_end_offset());
         let mut fetched = state.without_records(read);
         if let Some(epoch) = read.last_fetched_epoch {
-            // Without an epoch to compare with, the client has to reset its position.
+            // If the log has no end offset for the client's last fetched epoch, the client has to reset its position.
             let unknown = || self.final_error(leader, FetchError::OffsetOutOfRange { start, end });
             let known = state.log.end_offset_for(epoch).ok_or_else(unknown)?;
             if known.0 < epoch || known.1 < read.fetch_offset {

@@ -1,4 +1,4 @@
-//! The steps of a repair that need the replica's lock. `repair` has the rest.
+//! The steps of a segment repair that access the replica's state. `crate::repair` drives the repair.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -11,7 +11,7 @@ use raftsman_types::Offset;
 
 use super::{Availability, Partition, ReplicaState};
 
-/// What a scrub needs to know of a replica's log.
+/// The offsets, size and kind of a replica's log, used to plan a scrub.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LogExtent {
     pub log_start_offset: Offset,
@@ -112,7 +112,7 @@ impl Partition {
         Ok(scrubbed)
     }
 
-    /// Checks the files beside the segments, such as snapshots. Returns how many were rebuilt.
+    /// Verifies the log's auxiliary files, such as producer snapshots. Returns how many had to be rebuilt.
     pub fn scrub_side_files(self: &Arc<Self>) -> Result<usize, ScrubError> {
         self.rebuild(None, |state| state.log.restore_side_files())
     }

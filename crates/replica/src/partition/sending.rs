@@ -17,7 +17,7 @@ use crate::subscriptions::replica::{FollowerRead, FollowerRecords, SendDelay, St
 /// How much may be sent to a follower now.
 struct SendLimit {
     max_bytes: usize,
-    /// Whether the bytes count against this broker's quota.
+    /// Whether the bytes count against this broker's `leader.replication.throttled.rate`.
     counts: bool,
     can_wait: bool,
 }

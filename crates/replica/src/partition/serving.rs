@@ -43,7 +43,8 @@ impl Partition {
         leader.machine.confirmation(self.core.contact.unclean_default(), probed)
     }
 
-    /// Whether requests that wait on this leader may still expect a response.
+    /// Whether pending requests should keep waiting on this leader. False once it has lost contact with both the
+    /// controllers and its followers.
     pub(super) fn may_wait(&self, leader: &LeaderRole) -> bool {
         let now = self.core.now();
         let contact = &self.core.contact;
@@ -62,8 +63,8 @@ impl Partition {
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
-    /// Whether this leader has lost contact with the controllers, and still waits for its followers to confirm that it
-    /// was the leader at `since`. Any other replica serves or rejects requests immediately.
+    /// Whether this leader, which has no contact with the controllers, still needs its followers to confirm that it
+    /// was the leader at `since`. False if the replica can serve or reject requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };
@@ -83,8 +84,8 @@ impl Partition {
         }
     }
 
-    /// Closes a follower's earlier streams when it subscribes on a new one. This broker may not
-    /// have noticed that they broke.
+    /// Ends this partition's subscriptions on a follower's older streams when the follower subscribes on a new one.
+    /// This broker may not have noticed yet that the older streams broke.
     pub(super) fn lose_earlier_streams(self: &Arc<Self>, state: &mut ReplicaState, newer: SubscriptionKey) {
         let Role::Leader(leader) = &state.role else { return };
         let is_earlier =

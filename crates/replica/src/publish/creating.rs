@@ -151,7 +151,8 @@ impl ReplicaManager {
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 
-    /// The log directory in which a replica was found without a topic id. Such a replica may have records.
+    /// Returns the log directory that already has this partition's directory, found at startup without a topic id.
+    /// The replica is created there, because that directory may contain records.
     fn directory_of_incomplete(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
         let holds = |directory: &&Arc<Directory>| {
             let path = directory.files.partition_path(&name.topic, name.partition);

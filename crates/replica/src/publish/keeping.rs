@@ -23,8 +23,8 @@ use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {
-    /// Returns the replicas of deleted or undeleted topics whose files are missing although the metadata expects them
-    /// here. The caller reports them, with their partition epochs, to the controller.
+    /// Returns the replicas of deleted or undeleted topics that the metadata expects on this broker, but whose files
+    /// are missing. The caller reports them to the controller, so that it stops relying on them.
     pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
         let mut lost = self.inner.absent.files_lost.lock();
         lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
@@ -45,7 +45,8 @@ impl ReplicaManager {
         self.inner.directories.iter().any(|directory| directory.kept.has(at))
     }
 
-    /// Closes replicas. The journals keep their records until the returned pins are dropped.
+    /// Closes the replicas, and returns them with guards that stop journal space from being released. Hold the guards
+    /// until the replicas are flushed, because the journal may have the only copy of their last records.
     pub(crate) fn end_and_pin_journals(
         &self,
         replicas: impl Iterator<Item = TopicIdPartition>,
@@ -214,7 +215,7 @@ impl ReplicaManager {
     }
 }
 
-/// Syncs the files of replicas together. Returns the outcome for each.
+/// Flushes and closes the replicas' logs, with their fsyncs batched. Returns the result for each replica.
 fn close<'a>(
     directory: &Directory,
     replicas: &[&'a Arc<Partition>],

@@ -128,7 +128,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Compares the disks with the first image that has this broker's current registration.
+    /// Reconciles the replicas on disk with the metadata, once per broker registration: finds missing replicas and
+    /// removes stray ones.
     fn inspect_disks_once(&self, publishing: &mut PublishState, image: &CurrentImage) {
         if !publishing.disks_inspected {
             publishing.disks_inspected = true;

@@ -1,4 +1,5 @@
-//! Replaces corrupt replicas with empty ones and keeps their files, or opens them as a last resort.
+//! Handles replicas that cannot be repaired in place: quarantines their files, so that they are copied from the
+//! leader again. After an unclean election, a corrupt replica is opened as it is.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,5 +1,6 @@
-//! Deletes replicas or sets them aside. Each removal rewrites the checkpoint files of its log
-//! directory, so all replicas of one change are removed together.
+//! Removes replicas, by deleting their directories or by renaming them to keep the data ("setting aside"). Each
+//! removal rewrites the log directory's checkpoint files, so the replicas of one metadata change are removed
+//! together.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -73,8 +74,8 @@ impl ReplicaManager {
         self.inner.has_retained.store(false, Ordering::Relaxed);
     }
 
-    /// Checks whether this broker's logs are newer than `image`, and if so returns a description of
-    /// the evidence. Call it before the first image is published.
+    /// Detects metadata that is older than this broker's logs, for example after a restore from a backup. Returns a
+    /// description of the evidence, if any. Call it before the first image is published.
     pub fn find_newer_log(&self, image: &MetadataImage) -> Option<String> {
         let stopped_in = self.inner.clean_shutdown_epoch;
         let me = self.inner.core.me();
@@ -172,10 +173,9 @@ impl ReplicaManager {
         replicas.filter_map(end).collect()
     }
 
-    /// Removes replicas that this broker should not have: their topics were deleted while it was down, or
-    /// they were moved to other brokers. Only an image with this broker's registration is certain to contain
-    /// every topic that was ever here. If a topic is in no image, its id may have been corrupted on the disk.
-    /// Such a replica is renamed and kept, as in Kafka.
+    /// Removes replicas whose topics were deleted, or that were reassigned, while this broker was down. This needs an
+    /// image with the broker's current registration, because an older image may lack recent topics. A replica with an
+    /// unknown topic id is renamed and kept, as in Kafka, because the id may have been corrupted on disk.
     pub(super) fn remove_strays(&self, image: &CurrentImage) {
         let core = &self.inner.core;
         let is_renamed = |at: &TopicIdPartition| {

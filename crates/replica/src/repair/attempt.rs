@@ -40,7 +40,7 @@ struct Target {
 struct Sources {
     /// The replicas that know of no corruption in their own logs.
     intact: Vec<BrokerId>,
-    /// Why a copy that may have the missing records could not be read.
+    /// Why a replica or object storage could not be read. While set, the missing records are not considered lost.
     unavailable: Option<String>,
     has_handed_over: bool,
 }
@@ -214,7 +214,8 @@ impl Attempt<'_> {
         Ok(Some(rest).filter(|rest| is_taken && !rest.is_empty()))
     }
 
-    /// Handles the offsets that no other copy has provided. Returns those that are skipped.
+    /// Skips the offsets that neither a replica nor object storage could provide, and returns them. Fails if a source
+    /// was unavailable, or if the operator has not allowed these offsets to be skipped.
     async fn give_up(&mut self, target: &Target, sources: Sources) -> Result<Vec<Range<Offset>>, Obstacle> {
         if let Some(reason) = sources.unavailable {
             return Err(Obstacle::Waiting(reason));

@@ -24,7 +24,7 @@ use crate::corruption::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey
 use crate::manager::Replicas;
 use crate::partition::core::Core;
 
-/// The interval between checks of a quarantine that is not empty.
+/// How often quarantined files are checked for expiry, while there are any.
 const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The result of a request to skip corrupt records.

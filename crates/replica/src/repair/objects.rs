@@ -1,4 +1,5 @@
-//! Repairs corrupt objects in tiered storage from the replicas, one at a time. Only leaders do that.
+//! Rebuilds corrupt objects in tiered storage from the replicas' local logs, one at a time, on the partition's
+//! leader.
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;

@@ -20,7 +20,7 @@ use crate::{FetchError, ReplicaManager};
 /// The maximum size of a `ReadRange` response. The last batch may exceed it.
 pub(super) const PAGE_BYTES: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout is long because the other broker may have to read a whole segment.
+/// The timeout of a `ReadRange` call. It is long because the other broker may have to read a whole segment.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct RangeResponse {
@@ -29,7 +29,7 @@ pub(super) struct RangeResponse {
     pub is_intact: bool,
 }
 
-/// Another broker with a replica of the partition.
+/// A `ReadRange` client for another broker that has a replica of the partition. It connects on first use.
 pub(super) struct Peer<'a> {
     core: &'a Core,
     id: BrokerId,

@@ -1,4 +1,4 @@
-//! Decides when files leave the quarantine.
+//! Decides when quarantined files (corrupt replicas, and truncated or skipped records) are deleted.
 
 use std::sync::Arc;
 

@@ -6,11 +6,11 @@ use super::transactions::TransactionalBatch;
 /// When a produce request gets its response (Kafka's `acks`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acks {
-    /// Without waiting (0).
+    /// `acks=0`: the producer gets no response.
     None,
-    /// When the leader has written the records (1).
+    /// `acks=1`: when the leader has written the records.
     Leader,
-    /// When the records are committed (-1).
+    /// `acks=all` (-1): when the records are committed.
     All,
 }
 
@@ -86,7 +86,7 @@ pub enum AppendError {
     /// The producer's sequence numbers have a gap.
     #[error("out of order sequence number: {0}")]
     OutOfOrderSequence(String),
-    /// A newer instance of the producer has written.
+    /// The producer is fenced: the log already has a higher epoch for its producer id.
     #[error("a newer instance of the producer has written: {0}")]
     InvalidProducerEpoch(String),
     /// The transaction ended between the batch's verification and its append. Nothing was written.

@@ -2,7 +2,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use crate::AppendError;
 
-/// A deletion that the leader has done, and that its followers may not have done yet.
+/// The leader's result for a DeleteRecords request, used to wait until the followers have deleted the records too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordsDeleted {
     /// Records below this offset are deleted.

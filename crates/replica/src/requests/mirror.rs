@@ -17,7 +17,7 @@ pub struct MirrorLog {
     pub is_replicated: bool,
 }
 
-/// The only ways in which the leader's log of a mirror topic changes.
+/// An operation of a cluster link on the leader's log of a mirror topic. Clients cannot write to that log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MirrorChange {
     /// Appends the source's batches under this leader's epoch.

@@ -13,7 +13,7 @@ pub enum Isolation {
     ReadCommitted,
 }
 
-/// Who asks for offsets.
+/// The kind of client that sent a ListOffsets request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetReader {
     /// A consumer. Only the leader responds, with offsets that the consumer may read.
@@ -53,12 +53,12 @@ pub struct FetchRead {
 /// The result of a fetch. It has whole batches, and the first may start below the requested offset.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fetched {
-    /// The bytes of the batches, in order.
+    /// The encoded record batches, in offset order.
     pub chunks: Chunks,
     /// The offset after the last batch; the requested offset if there is none.
     pub next_offset: Offset,
     pub high_watermark: Offset,
-    /// Transactions with records below this offset have ended.
+    /// The last stable offset (LSO): no record below it belongs to an open transaction.
     pub last_stable_offset: Offset,
     pub log_start_offset: Offset,
     /// The aborted transactions in these records, which a `read_committed` consumer leaves out

@@ -4,10 +4,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use raftsman_records::BatchHeader;
 use raftsman_types::{ErrorCode, ProducerEpoch};
 
-/// The most partitions remembered for one connection. Beyond that, the oldest rejection is forgotten.
+/// The maximum number of rejections remembered per connection, one for each pair of producer and partition. Beyond
+/// that, the oldest is forgotten.
 const MAX_PARTITIONS: usize = 1024;
-/// The maximum number of records assumed to be in flight for one producer and partition. A batch that is further ahead
-/// of a rejected batch is unrelated to it. Clients keep up to five requests in flight.
+/// How far a batch's sequence number may be ahead of a rejected batch's, and still be treated as in flight behind it.
+/// The limit has to cover five requests, the most that an idempotent producer keeps in flight.
 const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 
 /// The batches of idempotent producers that were rejected on one connection with an error that clients retry.
@@ -34,7 +35,7 @@ struct RejectedBatch {
     /// The first sequence number of the last rejected batch.
     sequence: i32,
     error: ErrorCode,
-    /// Increases with each rejection on the connection.
+    /// The position among this connection's rejections, used to evict the oldest.
     number: u64,
 }
 

@@ -56,7 +56,7 @@ impl CommitWaiters {
     }
 }
 
-/// The partitions that have changed since a reader last checked.
+/// Wakes a waiting fetch request or fetch session, and tells it which of its partitions have changed.
 #[derive(Default)]
 pub(crate) struct ChangedPartitions {
     /// The changed partitions, identified by numbers that the reader has assigned.
@@ -81,8 +81,8 @@ impl ChangedPartitions {
     }
 }
 
-/// The fetch requests and sessions that watch a partition's commits. They stay until they are
-/// removed.
+/// The fetch requests and fetch sessions to wake when a partition has new committed records. A wake-up does not
+/// unregister them: each has to call `remove`.
 #[derive(Default)]
 pub(crate) struct ReadWaiters {
     waiting: Vec<(u32, Arc<ChangedPartitions>)>,

@@ -1,11 +1,11 @@
 use std::time::{Duration, Instant};
 
-/// Bytes that are read between two pauses.
+/// How many bytes the scrubber reads before it pauses to stay within its rate limit.
 const STEP_BYTES: u64 = 1 << 20;
 /// The bytes charged for opening a segment, so that many small segments are paced too.
 pub(crate) const SEGMENT_COST_BYTES: u64 = 64 << 10;
 
-/// Limits a read rate by pauses.
+/// Throttles the scrubber's disk reads by sleeping between them.
 pub(crate) struct Pacer {
     /// Each pause lasts at least this many times as long as the reads before it. Reads therefore
     /// become rarer when clients keep the disk or the CPU busy.

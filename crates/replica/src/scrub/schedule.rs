@@ -1,4 +1,4 @@
-//! When the scrubber reads, in which order, and how fast. No I/O.
+//! Computes when a scrub pass is due, its order of replicas, and its read rate. This module does no I/O.
 
 use std::time::Duration;
 
@@ -43,8 +43,8 @@ impl ScrubSettings {
 /// A place in a pass: the [`rank`] of a replica, and the next offset to read in it.
 pub(crate) type Cursor = (u32, Offset);
 
-/// The order of replicas in a pass. It differs between log directories, so that the replicas of a
-/// partition are read at different times.
+/// Returns a replica's sort key in a scrub pass. The key depends on the log directory, so that brokers scrub their
+/// replicas of the same partition at different times.
 pub(crate) fn rank(directory: DirectoryId, at: TopicIdPartition) -> u32 {
     crc32c(&[&directory.0.0[..], &at.topic_id.0.0, &at.partition.to_be_bytes()].concat())
 }

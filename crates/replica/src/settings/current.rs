@@ -20,13 +20,13 @@ use crate::contact::heartbeats::Contact;
 /// committed before the broker started.
 pub(crate) struct CurrentImage {
     image: Arc<MetadataImage>,
-    /// The settings resolved so far. Topics without overrides share the entry `None`.
+    /// A cache of the effective settings by topic id. Topics without overrides share the key `None`.
     resolved: Mutex<HashMap<Option<TopicId>, Arc<TopicSettings>>>,
 }
 
-/// A [`CurrentImage`] that the active controller has confirmed within the last session, while
-/// deletion is not suspended. Background work obtains one immediately before each deletion, and does
-/// not store it.
+/// Proof that the metadata is recent enough to delete data by: the active controller has confirmed this
+/// [`CurrentImage`] within the session timeout, and deletion is not suspended. Obtain one immediately before each
+/// deletion, and do not store it.
 pub(crate) struct DeletionPermit(Arc<CurrentImage>);
 
 impl CurrentImage {
@@ -36,7 +36,7 @@ impl CurrentImage {
         is_current.then(|| Arc::new(CurrentImage { image: Arc::clone(image), resolved: Mutex::default() }))
     }
 
-    /// The settings of a topic. An unknown topic has no deletion policy.
+    /// Returns a topic's effective settings. For an unknown topic, retention and compaction are disabled.
     pub fn settings(&self, topic_id: TopicId, config: &ReplicaConfig) -> Arc<TopicSettings> {
         match self.image.topic(topic_id) {
             Some(topic) => self.resolve(topic, config),

@@ -26,13 +26,13 @@ enum Candidate {
     Kept(Arc<Directory>, KeptPartition),
 }
 
-/// A copy that was not chosen.
+/// A duplicate of a replica that was not chosen. It is deleted if `is_redundant`, and otherwise renamed to `-stray`.
 struct UnusedCopy {
     directory: DirectoryId,
     path: PathBuf,
     offsets: Range<Offset>,
     is_redundant: bool,
-    /// The path and offsets of the chosen copy.
+    /// The path and offsets of the copy that was chosen instead, for the log message.
     chosen: String,
 }
 

@@ -21,11 +21,11 @@ use crate::startup::progress::{OpeningProgress, ProgressReport};
 /// The maximum number of replicas that are recovered and then synced together. It is large enough
 /// to amortize a sync of the whole volume, and small enough to keep all their files open.
 const MAX_TOGETHER: usize = 128;
-/// The fewest replicas that are opened together. This works with any limit of open files.
+/// The minimum number of replicas that a thread recovers as one group, however low the open file limit is.
 const MIN_TOGETHER: usize = 4;
 
-/// How many replicas each of `threads` threads may open together. All threads together use half of
-/// the files that may be open.
+/// Returns how many replicas each recovery thread opens as one group, so that `threads` threads use about half of the
+/// open file limit.
 pub(crate) fn opened_together(files: &LogDirectory, threads: usize) -> usize {
     let limit = files.file_system().open_files().map_or(usize::MAX, |files| files.limit());
     (limit / 2 / threads.max(1)).clamp(MIN_TOGETHER, MAX_TOGETHER)

@@ -1,4 +1,4 @@
-//! Reports in the log how many replicas of a directory are open.
+//! Logs the progress of opening a log directory's replicas at startup.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};

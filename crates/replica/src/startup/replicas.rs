@@ -260,9 +260,10 @@ impl OpenedDirectory {
         Ok(readable)
     }
 
-    /// Finds replicas whose files are lost. Only a recovery point above 0 proves a loss, because an unflushed replica
-    /// may vanish in a power failure. A directory without a topic id normally comes from an interrupted creation. It is
-    /// treated as lost if it was flushed but is now empty, or if journal entries for it may not have been replayed.
+    /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was
+    /// interrupted. A missing replica is lost only if its recovery point is above 0, because an unflushed one may
+    /// vanish in a power failure. A directory without a topic id is incomplete, unless it was flushed but is now
+    /// empty, or has records and may have unreplayed journal entries.
     fn find_gone(
         &mut self,
         files: &LogDirectory,

@@ -26,10 +26,10 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
 /// default of 16 KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
-/// The longest time that a paused or unreachable leader goes unnoticed.
+/// How long a leader may stay silent before its connection is treated as dead.
 const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 
-/// Space in a frame for everything but batches.
+/// The allowance for everything except record batches in the size limit of a leader's replication frame.
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {

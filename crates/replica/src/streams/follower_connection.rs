@@ -11,7 +11,7 @@ use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream};
 use crate::wakes::HeldWakes;
 
-/// The interval between checks of followers that wait for a backoff to expire.
+/// How often partitions whose subscription was rejected are checked, to resubscribe them after their backoff.
 const RETRY_TICK: Duration = Duration::from_millis(10);
 
 /// A follower's end of one connection to a leader, without the transport: frames go in and come

@@ -1,4 +1,4 @@
-//! What a follower has to send to one leader.
+//! The follower's state for one replication stream: its subscriptions, and the messages queued for the leader.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use raftsman_replication::Allowances;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
-/// The most subscriptions, and the most acks, in one frame.
+/// The maximum number of new subscriptions in one frame. The rest wait for the next frame.
 const MAX_PER_FRAME: usize = 1000;
 
 /// The inter-broker address of a leader.
@@ -22,7 +22,7 @@ pub(super) struct FetchStreamState<R> {
     /// All partitions that follow this leader.
     pub partitions: BTreeMap<TopicIdPartition, Arc<R>>,
     pub connected: bool,
-    /// Increases whenever the current connection must be closed.
+    /// Identifies the current connection. Incrementing it tells that connection to close.
     pub generation: u64,
     pub next_subscription: u32,
     pub by_subscription: HashMap<u32, Arc<R>>,
@@ -41,7 +41,7 @@ pub(super) struct FetchStreamState<R> {
     pub allowed_at: MonotonicTime,
     /// The leader's latest probe, which asks whether this broker still follows. Cleared when the response is sent.
     pub probe: Option<u64>,
-    /// Bytes that were processed and not yet returned to the leader as credit.
+    /// Flow control credit to send with the next frame: how many more record bytes the leader may send.
     pub credit: u32,
     pub stopped: bool,
 }

@@ -195,8 +195,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Distributes up to `bytes` among the throttled subscriptions. Returns how many were given
-    /// out.
+    /// Grants up to `bytes` of the follower quota to this stream's throttled subscriptions, and lifts throttles that
+    /// no longer apply. Returns the bytes granted.
     fn tick(self: &Arc<Self>, bytes: usize) -> usize {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();

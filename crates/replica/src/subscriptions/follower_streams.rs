@@ -23,7 +23,8 @@ impl<O: StreamOwner + TicksStreams<SendStream<O>>> FollowerStreams<O> {
         open.push(Arc::downgrade(send_stream));
     }
 
-    /// Asks all followers whether they still follow.
+    /// Sends a probe on every stream. The followers' responses let this broker keep serving as leader while it cannot
+    /// reach a controller.
     pub fn probe(&self) {
         self.open().iter().for_each(|send_stream| send_stream.request_probe());
     }

@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartit
 use crate::ReplicaConfig;
 use crate::throttle::Throttle;
 
-/// The broker that a stream of type `S` belongs to.
+/// Lets a replication stream of type `S` schedule deferred work on the broker's housekeeping thread.
 pub(crate) trait TicksStreams<S> {
     /// Calls the stream's `tick` at the next housekeeping tick.
     fn tick_later(&self, stream: Arc<S>);

@@ -1,4 +1,4 @@
-//! What a leader has to send to one follower, and in which order.
+//! The leader's state for one replication stream: its subscriptions, send queues and flow control.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,14 +11,14 @@ use super::replica::FollowerRecords;
 
 pub(super) struct SendStreamState<R> {
     pub subscriptions: BTreeMap<u32, Subscription<R>>,
-    /// Subscriptions with records to send, in order.
+    /// Subscriptions with records to send. The one at the front is served next.
     pub ready: VecDeque<u32>,
     /// Subscriptions with records to send that wait for a quota. They are checked again at the next
     /// tick, because settings, the ISR and the quota may have changed by then.
     pub throttled: Vec<u32>,
     /// Limits the catch-up traffic in flight, and queues the subscriptions that wait to send more of it.
     pub catch_up: CatchUpWindow,
-    /// Bytes that the followers' own quotas allow, for throttled subscriptions.
+    /// For each subscription that the follower throttles, how many bytes the leader may still send.
     pub allowances: BTreeMap<u32, u64>,
     pub responses: VecDeque<pb::SubscriptionState>,
     /// The bytes of producer states in `responses`.
@@ -27,7 +27,8 @@ pub(super) struct SendStreamState<R> {
     pub stale: Vec<u32>,
     /// Whether to send the high watermarks of `stale` now, even without other data.
     pub tell_stale: bool,
-    /// Bytes of records that the follower can still receive.
+    /// Flow control: how many more record bytes the follower accepts. It can be negative, because batches are not
+    /// split.
     pub credit: i64,
     /// Whether the next frame asks the follower if it still follows.
     pub probe_requested: bool,
@@ -42,7 +43,8 @@ pub(super) struct Subscription<R> {
     pub ready: bool,
     /// Whether the follower may still be catching up, so that no producer waits for its next records.
     pub is_behind: bool,
-    /// How many times the next records had to be loaded from the disk.
+    /// How many background disk reads were made for the next records. At `MAX_COLD_READS`, the stream falls back to a
+    /// blocking read.
     pub cold_reads: usize,
     pub stale: bool,
 }

@@ -19,11 +19,12 @@ use crate::wakes::wake_soon;
 
 /// The most subscription responses in one frame.
 const MAX_RESPONSES: usize = 1000;
-/// The most bytes of producer states in one frame. The last response may exceed it.
+/// Limits the producer state snapshots, which subscription rejections carry, in one frame. The last response may
+/// exceed the limit.
 const MAX_RESPONSE_BYTES: usize = 512 << 10;
-/// The most bytes of producer states that wait to be sent. The last response may exceed it.
+/// Limits the memory of queued producer state snapshots. Above it, a follower that needs one is told to retry.
 const MAX_QUEUED_BYTES: usize = 4 << 20;
-/// The most data entries in one frame.
+/// The maximum number of `pb::Data` messages in one frame. Each holds the records of one partition read.
 const MAX_PIECES: usize = 1000;
 
 /// The leader's side of one follower's stream: the follower's subscriptions, and what has to be
@@ -34,7 +35,7 @@ const MAX_PIECES: usize = 1000;
 pub(crate) struct SendStream<O: StreamOwner> {
     pub follower: BrokerId,
     pub broker_epoch: BrokerEpoch,
-    /// The number that the follower gave the stream.
+    /// The stream id from the follower's hello. Newer streams have higher ids.
     pub stream: u64,
     owner: Arc<O>,
     state: Mutex<SendStreamState<O::Replica>>,
@@ -211,9 +212,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Marks the follower's high watermark as stale. The new value is sent with the next records,
-    /// or else at the next tick. The delay is harmless, because followers need it only for a leader
-    /// change.
+    /// Marks the follower's high watermark as stale. The new value is sent with the next records, or else at the next
+    /// tick, which saves a frame per commit.
     pub fn on_watermark_moved(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };

@@ -6,7 +6,7 @@ use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaConfig;
 
-/// 2³² divided by the golden ratio.
+/// The multiplier for Fibonacci hashing of partitions onto streams: 2³² divided by the golden ratio.
 const GOLDEN_STEP: u32 = 0x9e37_79b9;
 
 /// The number of streams to each leader.

@@ -56,8 +56,8 @@ pub enum LeaderEffect {
     Forget { key: SubscriptionKey },
     /// Everything below `to` is committed: complete the requests that wait for it.
     HighWatermarkAdvanced { to: Offset },
-    /// No live replica has records below `to`, and none would have them after a crash: complete the requests
-    /// that wait for that.
+    /// The log start offset of every live replica is durably at or above `to`: complete the DeleteRecords requests
+    /// that wait for it.
     LowWatermarkMoved { to: Offset },
     /// The committed ISR has become smaller than required: fail the requests that wait for a
     /// commit.

@@ -20,7 +20,7 @@ use crate::isr::Isr;
 use crate::{Durability, LogPosition, high_watermark};
 use progress::ReplicaProgress;
 
-/// The log start of a replica that has not reported it, with the value that Kafka uses.
+/// The log start offset of a replica that has not reported one yet. Kafka also uses -1.
 const UNKNOWN_START: Offset = -1;
 
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +29,7 @@ pub struct LeaderSettings {
     pub replica_lag_time_max: Duration,
     /// How long to wait before an ISR change is proposed again.
     pub isr_retry: Duration,
-    /// How long a request without a response may still take effect at the controller.
+    /// How long after it went unanswered an AlterPartition request may still be applied by the controller.
     pub isr_request_lifetime: Duration,
 }
 
@@ -154,8 +154,8 @@ impl Leader {
         self.low_watermark
     }
 
-    /// Returns the offset below which all replicas have flushed the committed records, in sync or not. 0
-    /// while one of them has not reported to this leader.
+    /// Returns the lowest flushed offset of all followers, in sync or not, capped at the high watermark. Compaction
+    /// may remove tombstones below it. It is 0 until every follower has reported to this leader.
     pub fn replicated_offset(&self) -> Offset {
         let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
         followers
@@ -445,9 +445,9 @@ impl Leader {
         }
     }
 
-    /// Whether the high watermark waits for this replica. For safety it waits for the maximal ISR.
-    /// It also waits for a follower that is about to join: otherwise the high watermark of a single
-    /// leader would move ahead with every append, and the follower could never join.
+    /// Whether the high watermark waits for this replica. For safety it waits for the maximal ISR. It also waits for
+    /// a follower that is about to join the ISR: otherwise a leader that is alone in the ISR would advance the high
+    /// watermark with every append, and the follower would never reach it.
     fn holds_high_watermark(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         self.isr.maximal_contains(replica.broker)
             || (replica.is_wanted_in_isr()

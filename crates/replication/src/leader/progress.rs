@@ -39,12 +39,12 @@ pub(super) struct ReplicaProgress {
     pub blocked_until: MonotonicTime,
 }
 
-/// The high watermark waits for a joining follower that reaches an earlier log end offset of the leader
-/// within this time.
+/// The lag up to which an out-of-sync follower is about to join the ISR, so that the high watermark waits for it. The
+/// lag is the time that the follower takes to reach a [`LogEndMark`].
 const NEAR: Duration = Duration::from_millis(250);
-/// The high watermark also waits for a follower with a slow disk that reaches an earlier log end within this
-/// many acks. Several acks are needed, because records that arrive during one flush have to wait for the next
-/// flush.
+/// The alternative to [`NEAR`] for slow disks: a follower is also about to join the ISR if it reaches a
+/// [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have to wait
+/// for the next flush.
 const NEAR_ACKS: u32 = 3;
 /// The high watermark never waits for a joining follower that lags by more than this time, because all acks would take
 /// that long once the follower is in sync.
@@ -53,8 +53,8 @@ const MAX_NEAR: Duration = Duration::from_secs(5);
 /// `LogEndMark`, plus this margin. That should be enough for the records that arrived meanwhile.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
-/// The leader's log end offset at the time `at`. A follower that reaches this offset counts as caught up as
-/// of that time.
+/// A sample of the leader's log end offset, taken at `at`, that measures a follower's lag. Once the follower reaches
+/// `end`, it counts as having been caught up at `at`.
 #[derive(Debug, Clone, Copy)]
 struct LogEndMark {
     end: Offset,
@@ -195,8 +195,8 @@ impl ReplicaProgress {
 
     /// Whether the follower will be in sync in a moment if the high watermark waits for it.
     ///
-    /// Kafka waits for every follower that was caught up within `replica.lag.time.max.ms`. All acks
-    /// then wait while a broker that was away for less than that fetches what it missed.
+    /// Kafka's high watermark waits for every follower that was caught up within `replica.lag.time.max.ms`. That is
+    /// avoided here, because it stalls acks=all requests while a quickly restarted broker catches up.
     pub fn is_about_to_join(&self, now: MonotonicTime) -> bool {
         self.joins_until.is_some_and(|until| now <= until)
     }

@@ -109,7 +109,7 @@ impl Leader {
         }
     }
 
-    /// Returns whether a full disk or lag makes the follower unfit for the ISR, or `None` if neither does.
+    /// Returns why the follower should be out of the ISR: a full disk or lag. `None` if neither applies.
     pub fn follower_trouble(&self, broker: BrokerId, now: MonotonicTime) -> Option<FollowerTrouble> {
         let replica = self.replicas.iter().find(|r| r.broker == broker)?;
         if replica.disk_full {

@@ -11,7 +11,7 @@ use crate::api::{Context, Node, Operation, Resource};
 
 const KEY: &str = node::CORDONED_LOG_DIRS.name();
 
-/// A new value of a setting.
+/// One setting that an AlterConfigs or IncrementalAlterConfigs request changes, with the requested value.
 pub(super) struct NewValue<'a> {
     pub resource_type: i8,
     pub resource: &'a str,

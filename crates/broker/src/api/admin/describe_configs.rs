@@ -55,7 +55,7 @@ pub async fn handle(
     Ok(DescribeConfigsResponse { results: results.collect(), ..Default::default() })
 }
 
-/// One resource being described.
+/// The inputs for building one resource's result in a DescribeConfigs response.
 struct Description<'a, S> {
     ctx: &'a Context<S>,
     image: &'a MetadataImage,

@@ -22,11 +22,12 @@ use crate::cluster::{ControllerClient, ForwardOutcome};
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A request that the active controller decides.
+/// An admin request that this node forwards to the active controller.
 pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
-    /// Builds the response from `results`, which has one result for each item of the request, in order.
+    /// Builds the response on this node, when the request was rejected as a whole or an older controller handled it.
+    /// `results` has one result for each item of the request, in request order.
     fn build_response(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
     /// Returns an error if this node rejects the request itself, or `None` if the request should be forwarded.

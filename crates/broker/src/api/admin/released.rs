@@ -51,7 +51,7 @@ pub(super) fn create_partitions(request: &CreatePartitionsRequest) -> Operation 
     let topics = request.topics.iter().map(|topic| pb::MorePartitions {
         name: topic.name.to_string(),
         partition_count: topic.count,
-        // Controllers use the order of the assignments and ignore the indexes.
+        // The assignments are numbered from 0 rather than by partition index, because controllers use only their order.
         assignments: (0..)
             .zip(topic.assignments.iter().flatten())
             .map(|(partition, given)| pb::ReplicaAssignment { partition, broker_ids: given.broker_ids.clone() })

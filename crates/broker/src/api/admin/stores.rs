@@ -1,4 +1,4 @@
-//! Checks the keystores and truststores that a request gives to this broker's listeners (KIP-226).
+//! Validates dynamic changes to the keystores and truststores of this broker's listeners (KIP-226).
 
 use raftsman_metadata::ConfigResourceType;
 use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, listener};
@@ -9,12 +9,12 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Context, Node};
 use crate::config::altered_stores;
 
-/// The settings that a request names for one resource. A setting without a value is deleted.
+/// The config changes that a request makes to one resource. A value of `None` deletes the setting.
 pub(super) struct Changes<'a> {
     pub resource_type: i8,
     pub resource: &'a str,
     pub values: Vec<(&'a str, Option<&'a str>)>,
-    /// Whether the settings that are not named are deleted.
+    /// Whether the request also deletes every setting that it omits, as the non-incremental AlterConfigs does.
     pub replaces_all: bool,
 }
 

@@ -15,7 +15,8 @@ use crate::cluster::{ControllerClient, MetadataCache};
 use crate::coordinator::TopicCreator;
 use crate::schemas::OwnTopicCreator;
 
-/// The newest version whose response does not list the topic's settings.
+/// The CreateTopics version sent to the controller. Later versions also return the topic's configs, which are not
+/// needed.
 const CREATE_TOPICS_VERSION: i16 = 4;
 const TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -12,7 +12,7 @@ use raftsman_types::ErrorCode;
 
 use crate::api::{CloseReason, Context, Node};
 
-/// From this version on a supported feature may start at level 0. Earlier clients reject that (KIP-584).
+/// The first version whose response lists features with a minimum level of 0, which older clients reject (KIP-584).
 const FEATURE_LEVEL_ZERO_FROM: i16 = 4;
 
 /// Responds with the supported APIs and features, or with an error if the client expected another broker or cluster.

@@ -10,7 +10,7 @@ use raftsman_types::ErrorCode;
 use crate::api::cluster_view::ClusterView;
 use crate::api::{CloseReason, Context};
 
-/// The types of endpoints, each with its name in Kafka's messages.
+/// The values of `endpoint_type`, which selects whether DescribeCluster lists brokers or controllers (KIP-919).
 pub(crate) const BROKERS: i8 = 1;
 pub(crate) const CONTROLLERS: i8 = 2;
 const ENDPOINT_TYPES: [(i8, &str); 2] = [(BROKERS, "BROKER"), (CONTROLLERS, "CONTROLLER")];

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// A metadata request counts as a refresh if its connection is at least this old.
+/// Metadata requests on connections younger than this never wait for new leaders, so that bootstrapping is not delayed.
 const MIN_REFRESH_CONNECTION_AGE: Duration = Duration::from_secs(1);
 /// How long a metadata refresh waits for this broker to notice the loss of a leader that the client has already
 /// noticed. A killed process needs some tens of milliseconds to close its connections.

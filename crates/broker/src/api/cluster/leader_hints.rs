@@ -7,7 +7,8 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 
 use crate::api::Context;
 
-/// Adds the current leader to error responses (KIP-951), so that the client does not have to ask for metadata first.
+/// Collects the current leaders and their addresses to include in error responses (KIP-951), so that the client can
+/// retry without a Metadata request.
 pub struct LeaderHints<'a> {
     image: &'a MetadataImage,
     listener: &'a str,

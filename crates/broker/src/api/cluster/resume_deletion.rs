@@ -1,4 +1,5 @@
-//! ResumeDeletion: lists why deletion is suspended in the cluster, and confirms that it may continue.
+//! ResumeDeletion: lists why data deletion is suspended in the cluster, and lets an operator confirm that it may
+//! resume.
 
 use std::time::Duration;
 

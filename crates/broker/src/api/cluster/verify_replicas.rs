@@ -1,4 +1,5 @@
-//! VerifyReplicas: checks the integrity of the next segments of some replicas, for `raftsman verify`.
+//! VerifyReplicas: one step of `raftsman verify`. Checks the integrity of each requested replica from a given offset,
+//! and returns the offset at which the next request continues.
 
 use raftsman_protocol::messages::verify_replicas::{
     VerifiableReplica, VerifiedReplica, VerifyReplicasRequest, VerifyReplicasResponse,

@@ -38,7 +38,7 @@ pub(super) static APIS: &[Api<ControllerNode>] = admin::with_forwarded![
         needs Alter Cluster, asks [Describe Cluster]),
 ];
 
-/// Serves the APIs on every connection of Kafka's clients to a controller.
+/// Dispatches the Kafka protocol requests that arrive on a controller listener to the handlers in `APIS`.
 pub struct ControllerApis {
     node: Arc<ControllerNode>,
 }

@@ -15,10 +15,10 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 use raftsman_replica::RecordsDeleted;
 
-/// The low watermark of a partition where nothing was deleted.
+/// The low watermark in the response for a partition that has an error.
 const NO_LOW_WATERMARK: Offset = -1;
 
-/// A partition of the request.
+/// The result of deleting one partition's records on the leader, before the followers have confirmed the deletion.
 struct Deletion {
     at: TopicIdPartition,
     outcome: Result<RecordsDeleted, ErrorCode>,

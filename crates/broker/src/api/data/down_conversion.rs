@@ -8,7 +8,7 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 use crate::api::Context;
 use raftsman_replica::{FetchRead, Fetched, Isolation};
 
-/// How one partition is converted.
+/// The parameters for down-converting one partition's fetched records to a legacy message format.
 #[derive(Clone, Copy)]
 pub(crate) struct Conversion {
     pub format: LegacyFormat,

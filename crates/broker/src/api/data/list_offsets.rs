@@ -18,7 +18,7 @@ use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 /// From this version on the response contains the epoch of the record (KIP-320).
 const LEADER_EPOCH_FROM: i16 = 4;
 
-/// Before this version the response is a list of offsets at which segments start (Kafka before 0.10.1).
+/// The first version that looks up an offset by record timestamp (Kafka 0.10.1). Version 0 lists segment base offsets.
 const TIMESTAMPS_FROM: i16 = 1;
 /// The maximum number of offsets per partition in a version 0 response.
 const MAX_OLD_STYLE_OFFSETS: usize = 10_000;
@@ -31,7 +31,8 @@ const MAX_CONCURRENT_LOOKUPS: usize = 8;
 
 /// The replica id of tools that compare replicas (`DEBUGGING_REPLICA_ID`). Followers serve these tools too.
 const DEBUGGER: i32 = -2;
-/// The timestamps that ask for the start of the log. These lookups do not have to wait for commits.
+/// Kafka's `EARLIEST_TIMESTAMP` and `EARLIEST_LOCAL_TIMESTAMP`. These lookups return the start of the log, so they do
+/// not wait for recent records to be committed.
 const EARLIEST: [i64; 2] = [-2, -4];
 
 /// Returns the lowest request version that supports a special timestamp. As in Kafka, earlier versions get

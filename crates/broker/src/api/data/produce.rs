@@ -44,7 +44,7 @@ struct ProduceParameters {
     arrived: Instant,
 }
 
-/// A topic of the request, with the name or id that the client sent.
+/// One topic of a produce request, with the append result for each of its partitions.
 struct Topic {
     name: Str,
     topic_id: Uuid,
@@ -239,7 +239,8 @@ fn admit(
     Ok(Admitted { appender: ctx.state.replicas.appender(at)?, acks, transaction })
 }
 
-/// Appends a partition's records. If a batch is rejected, the producer's later in-flight batches get the same error.
+/// Appends a partition's batch. If its sequence number is out of order because an earlier batch on this connection was
+/// rejected, returns that batch's error instead of OUT_OF_ORDER_SEQUENCE_NUMBER.
 fn append_in_order(
     ctx: &Context,
     partition: &impl Hash,

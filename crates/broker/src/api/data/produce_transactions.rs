@@ -28,7 +28,8 @@ pub(super) struct Transactions {
     /// Why the whole request is rejected.
     rejected: Option<(ErrorCode, Option<&'static str>)>,
     by_partition: BTreeMap<TopicIdPartition, Result<TransactionStatus, ErrorCode>>,
-    /// The request to the coordinator, if one is needed.
+    /// The pending request that asks the transaction coordinator to add or verify partitions, or `None` if none is
+    /// needed.
     question: Option<AddPartitions>,
 }
 
@@ -43,7 +44,7 @@ impl Transactions {
     /// Looks up the transaction state of the request's batches locally, without contacting the coordinator.
     pub fn of(ctx: &Context, request: &ProduceRequest, version: i16) -> Transactions {
         let mut transactions = Transactions { bumps_epoch: version >= ADDS_FROM, ..Transactions::default() };
-        // The batch header's transactional flag decides, whether or not the request has a transactional id.
+        // A batch is transactional if its header says so, whether or not the request has a transactional id.
         let mut headers = request.topic_data.iter().flat_map(|topic| &topic.partition_data).filter_map(first_header);
         if !headers.any(|header| header.is_transactional()) {
             return transactions;
@@ -104,12 +105,13 @@ impl Transactions {
         });
     }
 
-    /// Whether the coordinator has to be asked.
+    /// Whether the transaction coordinator has to add or verify a partition before the batches can be appended.
     pub fn need_coordinator(&self) -> bool {
         self.question.is_some()
     }
 
-    /// Asks the coordinator about all partitions whose logs have no open transaction of the producer.
+    /// Asks the coordinator to add or verify the partitions that could not be verified locally, and records their
+    /// errors.
     pub async fn ask(&mut self, ctx: &Context, version: i16) {
         let Some(question) = self.question.take() else { return };
         let producer = (question.transactional_id.clone(), question.producer.id);

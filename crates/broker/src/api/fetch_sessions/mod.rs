@@ -23,8 +23,8 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// A new session may evict a cached session only if its partition count is larger by more than this factor, or if the
-/// cached session is idle. Larger sessions are preferred because they save more work.
+/// If the cache is full and no session is idle, a new session evicts the smallest one only if it has more than this
+/// many times as many partitions. Larger sessions are preferred because they save more work.
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;
@@ -38,7 +38,7 @@ pub struct FetchSessions {
 #[derive(Default)]
 struct AllSessions {
     by_id: HashMap<i32, CachedSession>,
-    /// The number of partitions and the id of each session.
+    /// The sessions as (partition count, session id), sorted to find the smallest session for eviction.
     by_size: BTreeSet<(usize, i32)>,
     swept: Option<Instant>,
     /// The total number of partitions in all sessions.
@@ -48,7 +48,7 @@ struct AllSessions {
 struct CachedSession {
     /// The principal that created the session. Other principals get FETCH_SESSION_ID_NOT_FOUND.
     owner: Principal,
-    /// The epoch of the client's next request.
+    /// The session epoch that the client's next request must have.
     epoch: i32,
     used: Instant,
     has_topic_ids: bool,
@@ -191,7 +191,7 @@ impl FetchSessions {
 
     fn put_back(&self, id: i32, session: Session) {
         let mut all = self.all.lock();
-        // The session is gone if its client has begun another one meanwhile.
+        // The session may have been evicted, or closed by its client, while this fetch was running.
         let Some(kept) = all.by_id.get_mut(&id) else { return };
         let partitions = session.partitions.len();
         kept.session = Some(session);

@@ -29,15 +29,16 @@ pub(crate) struct SessionPartition {
     is_due: bool,
 }
 
-/// The partitions of a fetch request or session. A partition is *due* if it may have something that
-/// the client does not know; only due partitions are read.
+/// The partitions of a fetch request or session. A fetch reads only the partitions that are *due*: those that may have
+/// new records, changed offsets or an error to report.
 #[derive(Debug, Default)]
 pub(crate) struct Partitions {
     wanted: Vec<Option<SessionPartition>>,
     free: Vec<PartitionNumber>,
     /// The partitions that may have new data, in the order in which they are read.
     due: VecDeque<PartitionNumber>,
-    /// The lookup index for incremental fetches. Empty until `index` is called.
+    /// Maps a topic and partition index to its slot in `wanted`, for incremental fetches. Empty until `index` is
+    /// called.
     numbers: HashMap<(TopicKey, i32), PartitionNumber>,
 }
 

@@ -1,6 +1,5 @@
-//! FindCoordinator (key 10): which broker coordinates a group, or the transactions of a
-//! `transactional.id`. The first request creates the topic in which that kind of coordinator keeps
-//! its records.
+//! FindCoordinator (key 10): returns the broker that coordinates a group or a `transactional.id`. Creates
+//! `__consumer_offsets` or `__transaction_state` on first use.
 
 use raftsman_coordinator::runtime::partition_for;
 use raftsman_metadata::MetadataImage;
@@ -121,7 +120,7 @@ fn coordinator(key: Str, found: Result<CoordinatorAddress, LookupError>) -> Coor
 
 fn single_response(found: Result<CoordinatorAddress, LookupError>, version: i16) -> FindCoordinatorResponse {
     let Coordinator { node_id, host, port, error_code, error_message, .. } = coordinator(Str::default(), found);
-    // Version 0 has no message at all.
+    // Version 0 has no `error_message` field.
     let error_message = error_message.filter(|_| version > 0);
     FindCoordinatorResponse { error_code, error_message, node_id, host, port, ..Default::default() }
 }

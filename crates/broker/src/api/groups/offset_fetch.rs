@@ -45,8 +45,8 @@ pub async fn handle(
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Repeat a group-level error for each partition, so that clients do not mistake it for "no offset". That is
-    // unnecessary if the offsets topic does not exist, because then nothing was ever committed.
+    // Repeat a group-level error for each partition, so that clients do not mistake it for "no offset". Versions with a
+    // top-level error skip this while `__consumer_offsets` does not exist, because then no group has offsets.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
     Ok(single_response(rejected, fetched, version))
@@ -143,9 +143,9 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
 
 /// Builds the single-group response of the versions before 8.
 ///
-/// An error of the group is repeated with each partition of `rejected`. From version 2 on Kafka reports it only at the
-/// top level, where some clients (aiokafka) do not look: while a coordinator moves, they would see "no offset", and
-/// read from the beginning or the end.
+/// A group-level error is repeated for each partition in `rejected`. From version 2 on, Kafka reports it only in the
+/// top-level field, which some clients (aiokafka) ignore. During a coordinator failover, those clients would see no
+/// committed offset and apply `auto.offset.reset`.
 fn single_response(
     rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,

@@ -106,8 +106,8 @@ fn rejection_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // These errors would make the client look for the group's coordinator, which is this
-        // broker. After COORDINATOR_LOAD_IN_PROGRESS it just asks again.
+        // These errors are about the transaction coordinator, but the client would respond by looking up the group
+        // coordinator again. COORDINATOR_LOAD_IN_PROGRESS makes it simply retry on this broker.
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::NetworkException

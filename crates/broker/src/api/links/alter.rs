@@ -34,7 +34,8 @@ pub async fn handle(
     version: i16,
 ) -> Result<AlterLinkResponse, CloseReason> {
     let mut supported = features::check_links(&ctx.state.metadata.load());
-    // Exclusions require a feature check, because an older controller would silently drop them.
+    // Excluding topics or groups from a link requires a feature check, because an older controller would silently
+    // ignore the exclusions.
     if request.action == LinkAction::Exclude.name()
         || !(request.excluded_topics.is_empty() && request.excluded_groups.is_empty())
     {
@@ -82,7 +83,7 @@ async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, Stri
     drop(image);
     let Some(mut link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
     let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
-    // An unreachable source is no problem here: all topics are writable, so the source may have been shut down.
+    // An unreachable source does not block the deletion: all topics are writable, so it may have been shut down.
     if link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name() && it.subject.is_empty()) {
         link.sync_error = None;
         link.notes.retain(|it| it.kind != NoteKind::Unchecked.name());
@@ -100,8 +101,8 @@ async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, Stri
     })))
 }
 
-/// Forwards the request in pages, and stops at the first error. Repeating the command continues with the remaining
-/// topics.
+/// Forwards the request to the controller, split into several requests if its `sync` data is large, and merges the
+/// responses. Stops at the first error. The user can repeat the command to apply the remaining topics.
 async fn forward_in_pages(
     ctx: &Context,
     mut request: AlterLinkRequest,

@@ -1,7 +1,8 @@
-//! CommitLinkOffsets: stores the source cluster's offsets for groups that this broker coordinates.
-//! The mirror epochs keep a late request from overwriting the offsets of a promoted topic, and
-//! `replaces_up_to` keeps the link from rewinding a group that has moved to this cluster.
-//! Offsets for writable topics are only compared: they have to be between `offset` and `replaces_up_to`.
+//! CommitLinkOffsets: offset sync for cluster links. The link coordinator sends the source cluster's committed offsets,
+//! and this broker commits them for the groups that it coordinates. Each offset has a mirror epoch, so that a delayed
+//! request cannot overwrite the offsets of a promoted topic. A local offset above both `offset` and `replaces_up_to` is
+//! kept, so that a group that has moved to this cluster is not rewound. Offsets of writable topics are never changed,
+//! but are reported if they are outside that range.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Raftsman's own APIs for cluster links, and the connection of `raftsman-link` to this broker.
+//! The handlers of Raftsman's cluster link APIs, and the adapter through which `raftsman-link` sends requests to the
+//! local cluster.
 
 pub(super) mod alter;
 pub(super) mod commit_offsets;

@@ -60,8 +60,8 @@ async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16
     Ok(request.build_response(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
 }
 
-/// Lists the tokens that name the caller or that the caller may describe. `owners` keeps only the tokens that name one
-/// of these users in any role.
+/// Lists the tokens whose owner, requester or renewer is the caller, and those that ACLs let the caller describe. The
+/// request's `owners` filter also matches users in any of these three roles.
 pub async fn describe(
     ctx: &Context<impl Node>,
     request: DescribeDelegationTokenRequest,

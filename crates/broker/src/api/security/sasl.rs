@@ -1,5 +1,5 @@
-//! SaslHandshake (key 17) and SaslAuthenticate (key 36) on connections that are not authenticating. During
-//! authentication, the network layer handles both requests.
+//! Rejects SaslHandshake (key 17) and SaslAuthenticate (key 36) with ILLEGAL_SASL_STATE when they arrive outside a SASL
+//! exchange. During authentication, the network layer handles both requests.
 
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};

@@ -23,7 +23,7 @@ pub(super) struct AppliedAcknowledgements {
     outcome: Result<(Arc<Driver>, u64), ErrorCode>,
 }
 
-/// Reads a batch of acknowledgements.
+/// Parses the acknowledgements for the offsets `first..=last`. An unknown acknowledge type is INVALID_REQUEST.
 pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedBatch, ErrorCode> {
     let kinds: Option<Vec<_>> = kinds.iter().map(|kind| Acknowledgement::from_number(*kind)).collect();
     Ok(AcknowledgedBatch { first, last, kinds: kinds.ok_or(ErrorCode::InvalidRequest)? })

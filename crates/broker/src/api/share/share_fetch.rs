@@ -24,7 +24,7 @@ use crate::api::internal_topics;
 use crate::api::{CloseReason, Context, HandlerResponse};
 use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupSettings};
 
-/// The mode in which a member gets at most as many records as it asks for (KIP-1206).
+/// The `share_acquire_mode` value that makes `max_records` a strict limit (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
 /// The backoff before a partition is read again after its share coordinator was unavailable.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
@@ -81,7 +81,7 @@ async fn fetch(
         return Err(ErrorCode::InvalidRequest);
     }
     if epoch == FIRST {
-        // Acknowledgements are stored in the share state topic.
+        // A new session needs `__share_group_state` to exist, because its acknowledgements are stored there.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let session =
@@ -196,7 +196,8 @@ struct Fetch<'a> {
     partitions: &'a mut SessionPartitions,
     memory: &'a mut Reservation,
     results: FetchResults,
-    /// Errors of [`load`] that were not handled yet.
+    /// The partitions whose share state failed to [`load`]. The next read of each returns its error instead of
+    /// retrying.
     failed: BTreeMap<TopicIdPartition, ErrorCode>,
 }
 
@@ -221,9 +222,9 @@ impl Fetch<'_> {
         }
     }
 
-    /// Reads each partition that may have new records once, until a batch does not fit into the response. A partition
-    /// that returned nothing for that reason is read first next time. Returns the response size in bytes, and whether
-    /// the response is full.
+    /// Acquires records from each partition that may have new ones, until the response is full. A partition whose first
+    /// batch did not fit is read first next time. Returns the size of the records in bytes, and whether a batch did not
+    /// fit.
     async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
         let max_bytes =

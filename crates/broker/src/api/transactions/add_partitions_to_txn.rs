@@ -1,8 +1,7 @@
 //! AddPartitionsToTxn (key 24): adds partitions to a producer's transaction.
 //!
-//! Clients send it in versions up to 3. From version 4 on, leaders of partitions do, for several
-//! transactions per request: to verify that a partition belongs to a transaction, or to add it
-//! because the producer has written to it (KIP-890).
+//! Clients send versions 0 to 3. Partition leaders send version 4 and later, which can batch several transactions. A
+//! leader either verifies that a partition is in a transaction, or adds it on the producer's first write (KIP-890).
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::TransactionalProducer;

@@ -23,7 +23,7 @@ pub async fn handle(
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> Result<WriteTxnMarkersResponse, CloseReason> {
-    // A denial is logged for Alter, the administrators' permission, because brokers already have ClusterAction.
+    // Brokers need ClusterAction, and administrators need Alter. A caller with neither is logged as denied Alter.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
     let markers: Vec<Marker> = request.markers.into_iter().map(decode_marker).collect();
@@ -67,7 +67,8 @@ fn unauthorized(marker: &Marker) -> Vec<(Partition, ErrorCode)> {
 fn by_topic(outcomes: Vec<(Partition, ErrorCode)>) -> Vec<WritableTxnMarkerTopicResult> {
     let mut topics: Vec<WritableTxnMarkerTopicResult> = Vec::new();
     for ((name, partition_index), error) in outcomes {
-        // Senders expect a partition leader's errors, even where the group coordinator writes the marker.
+        // Markers for `__consumer_offsets` are written by the group coordinator. Its errors are mapped to the partition
+        // leader error that senders of WriteTxnMarkers expect.
         let error = match error {
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress => {
                 ErrorCode::NotLeaderOrFollower

@@ -27,9 +27,9 @@ use super::directories::UnreportedDirectories;
 use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
 use crate::cluster::BrokerStatus;
 
-/// How long one controller may take before another one is asked.
+/// How long an idempotent request waits for one controller's response before it is retried on the next controller.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The timeout of this broker's own requests.
+/// The total timeout, including retries, of requests that this broker originates, such as its registration.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for reporting an unreachable broker. A later report would be outdated.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -57,7 +57,8 @@ enum Repeat {
     Idempotent,
     /// A retry could apply the request twice.
     Never,
-    /// Like `Never`, for a request forwarded from a client, whose outcome the broker cannot determine later.
+    /// A request forwarded from a client. As with `Never`, it is not retried. It uses a connection that tolerates a
+    /// slow controller, because the broker cannot find out the outcome of an interrupted request.
     Forwarded,
 }
 
@@ -218,8 +219,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Sends this broker's clock and its reasons for suspending data deletion to the active controller. Returns the
-    /// response, or `None` if the controller runs release 0.2.0, which lacks this request.
+    /// Sends this broker's wall-clock time and its reasons for suspending data deletion to the active controller.
+    /// Returns the response, or `None` if the controller runs release 0.2.0, which lacks this request.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
@@ -282,7 +283,8 @@ impl ControllerClient {
         let sender = Some(self.sender());
         let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         let has_released_form = released.is_some();
-        // If the request has no older form, an empty CreateTopics probes whether an old controller is active.
+        // An older controller gets an empty CreateTopics if the request has no `Administer` form. That changes nothing,
+        // but shows whether the controller is active or the search has to continue.
         let operation =
             released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
         let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };

@@ -16,7 +16,8 @@ const MAX_BATCH: usize = 1000;
 const RETRY: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Replicas whose directory is missing or wrong in the metadata.
+/// The queue of replica-to-directory assignments to report to the controller, because the metadata has no log directory
+/// or the wrong one for these replicas.
 #[derive(Default)]
 pub(super) struct UnreportedDirectories {
     waiting: Mutex<BTreeMap<TopicIdPartition, DirectoryId>>,
@@ -39,7 +40,8 @@ impl UnreportedDirectories {
         self.waiting.lock().iter().take(MAX_BATCH).map(|(at, directory)| (*at, *directory)).collect()
     }
 
-    /// Removes the reported replicas, except those that have since moved or whose directory has since failed.
+    /// Dequeues the assignments in `batch`, which the controller has accepted. A replica stays queued if it moved or
+    /// its directory failed while the request was in flight.
     fn remove_reported(&self, batch: &BTreeMap<TopicIdPartition, DirectoryId>, failed_since: &BTreeSet<DirectoryId>) {
         let mut waiting = self.waiting.lock();
         waiting.retain(|at, directory| batch.get(at) != Some(directory) || failed_since.contains(directory));

@@ -4,7 +4,7 @@ use raftsman_types::ErrorCode;
 /// client must not be told that nothing happened.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ControllerError {
-    /// The change was not made and will not be, because no controller received the request.
+    /// The change was not made and will not be, because no active controller accepted the request.
     #[error("the request reached no active controller: {0}; is a majority of the controllers up?")]
     Definite(String),
     /// The change may or may not have been made.

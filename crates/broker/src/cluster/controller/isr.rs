@@ -1,4 +1,4 @@
-//! Sends the ISR changes and remote log changes that replicas propose to the controller.
+//! Sends partition leaders' proposals to the controller: ISR changes, and changes to their logs in tiered storage.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode, TopicIdPartition};
 use super::{ControllerClient, ControllerError};
 use raftsman_replica::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 
-/// How long a leader waits for the controller before it checks its partition again.
+/// The timeout of AlterPartition and AlterRemoteLogs requests, including the search for the active controller.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 impl ControllerLink for ControllerClient {

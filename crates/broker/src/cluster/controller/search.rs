@@ -19,13 +19,13 @@ const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
-/// How long it takes to detect a controller that has stopped or is behind a network partition.
+/// How long a controller connection may be unresponsive before it counts as dead, for example in a network partition.
 const SILENCE_LIMIT: Duration = Duration::from_secs(1);
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// How long an inactive controller may lag behind a commit. Inactive controllers learn of a commit only with the active
-/// controller's next message.
+/// The grace period before this broker gives up on an inactive controller that still owes it a metadata update or a
+/// response. Some lag is normal: inactive controllers learn of a commit only with the active controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The maximum size of a controller's response. It must fit a CreateTopics response with all configs of 10,000 topics.
@@ -36,8 +36,8 @@ const MAX_REPLY_BYTES: usize = 64 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Purpose {
     Requests,
-    /// Requests forwarded from clients. An interrupted request cannot be repeated, so it waits for a slow controller
-    /// until that controller is [replaced](Controllers::replaced).
+    /// Admin requests forwarded from clients. They are unsafe to retry, so they keep waiting for a slow controller
+    /// until they time out or that controller is [replaced](Controllers::replaced).
     Forwarding,
     Session,
     Watch,
@@ -64,8 +64,8 @@ pub(crate) struct Controllers {
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
-    /// When each controller last failed to respond. The map stays small: it holds only configured addresses and those
-    /// that controllers redirected to in one round of attempts.
+    /// When each controller last failed to respond, so that searches try it last and ignore redirects to it. Entries
+    /// older than `FAILED_LATELY` are removed at the start of each round.
     failures: Mutex<HashMap<String, Instant>>,
 }
 
@@ -180,8 +180,8 @@ impl Controllers {
         self.committed.send_if_modified(|known| std::mem::replace(known, version) != version);
     }
 
-    /// Completes when the controller at `address` lags: another controller is active, and `received` has not reached
-    /// its committed version within `OUTDATED_AFTER`.
+    /// Completes when the metadata stream from the inactive controller at `address` has fallen behind: the version that
+    /// `received` returns has not reached the active controller's version within `OUTDATED_AFTER`.
     pub(crate) async fn outdated(&self, address: &str, received: impl Fn() -> u64) {
         let mut committed = self.committed.subscribe();
         loop {
@@ -210,7 +210,7 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
-                // A controller that was tried out of turn is still queued in this round. Remove it, because a second
+                // If this address came from a hint, it may also be queued in this round. Remove it, because a second
                 // attempt could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
@@ -234,7 +234,7 @@ pub(crate) fn max_reply_bytes() -> usize {
     MAX_REPLY_BYTES
 }
 
-/// Converts a gRPC status to its meaning for the request.
+/// Classifies a gRPC error by whether the controller may have processed the request, which decides if a retry is safe.
 pub(crate) fn classify(address: &str, status: &Status) -> AttemptError {
     let why = if status.source().is_some() { root_cause(status) } else { status.message().to_owned() };
     let text = format!("{address}: {why}");

@@ -174,7 +174,7 @@ pub(super) fn new_id(image: &MetadataImage, rng: &mut impl Rng) -> Uuid {
     }
 }
 
-/// How much the remaining filters of a DeleteAcls request may still match.
+/// How many more ACLs a DeleteAcls request may delete, by count and by the total size of their strings.
 #[derive(Clone, Copy)]
 struct Capacity {
     acls: usize,

@@ -9,7 +9,8 @@ pub(super) struct Call<'a> {
     pub(super) context: &'a DecisionContext<'a>,
     pub(super) caller: &'a Caller,
     pub(super) version: i16,
-    /// The permissions that the `apis!` table declares for this API.
+    /// The permissions that the `apis!` table declares for this API. Debug builds assert that the handler checks no
+    /// others.
     pub(super) permissions: &'static [Right],
 }
 
@@ -20,7 +21,8 @@ impl Call<'_> {
         self.context.authorizer.is_authorized(self.context.image, self.caller, operation, resource)
     }
 
-    /// Like `is_authorized`, but logs nothing. Used for operations that the caller has not requested.
+    /// Like `is_authorized`, but does not log a denial. Used for implicit checks, such as whether a CreateTopics
+    /// response may include the topic's settings.
     pub(super) fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_stated(operation, resource);
         self.context.authorizer.permits(self.context.image, self.caller, operation, resource)

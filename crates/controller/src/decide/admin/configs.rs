@@ -24,7 +24,7 @@ const MAX_VALUE_BYTES: usize = 32 * 1024;
 
 const MAX_RESOURCE_BYTES: usize = 64 * 1024;
 
-/// The changes for one resource.
+/// The config changes that an AlterConfigs or IncrementalAlterConfigs request makes to one resource.
 pub(super) struct Alteration<'a> {
     /// Kafka's code of the resource type.
     pub(super) resource_type: i8,
@@ -41,7 +41,7 @@ pub(super) struct Change<'a> {
     pub(super) kind: Option<ChangeKind>,
 }
 
-/// The operations of KIP-339.
+/// An IncrementalAlterConfigs operation (KIP-339).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
     Set,
@@ -424,9 +424,9 @@ fn affected_partitions(
     }
 }
 
-/// Turns a topic's leftover remote logs into backups when tiering is enabled. A leader may not have noticed that
-/// tiering was off, and its remote log must not resurrect records that were deleted meanwhile. Increasing the remote
-/// log's version invalidates any change that the leader has in flight.
+/// Marks a topic's existing remote logs as backups when tiered storage is enabled, so that consumers are not served
+/// from them. A remote log left over from before tiering was disabled may contain records that have been deleted since.
+/// The version is incremented to invalidate any change that a leader has in flight.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };

@@ -18,7 +18,8 @@ use rand::{Rng, RngExt};
 use super::call::Call;
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// Every authenticated user may request tokens, so their number and size are limited.
+/// The maximum number of delegation tokens in the cluster. Limits are needed because any authenticated user can create
+/// tokens.
 const MAX_TOKENS: usize = 50_000;
 const MAX_TOKENS_OF_REQUESTER: usize = 10_000;
 const MAX_RENEWERS: usize = 100;

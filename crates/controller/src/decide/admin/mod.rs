@@ -50,7 +50,7 @@ use self::call::Call;
 pub(super) use self::delegation_tokens::remove_expired_tokens;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, RequestError, check_sender};
 
-/// A client's request, with what the controller has to know about the client.
+/// An admin request for the active controller, with the identity of the client that sent it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Forwarded {
     /// The forwarding broker, or `BrokerId::NONE` if the client sent the request directly to a controller.

@@ -1,5 +1,5 @@
-//! Checks thread counts that are altered while brokers run. As in Kafka they may only change in
-//! steps, so that a typing error cannot exhaust the system's threads.
+//! Validates dynamic changes of thread counts such as `num.io.threads`. As in Kafka, one change can at most halve or
+//! double a count, so that a typo cannot exhaust the system's threads.
 
 use raftsman_metadata::{ConfigResource, ConfigSource, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node};

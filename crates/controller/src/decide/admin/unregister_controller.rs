@@ -1,4 +1,4 @@
-//! Forgets the features that a stopped controller has reported.
+//! Handles UnregisterController, which removes a controller's list of supported features from the metadata.
 
 use raftsman_metadata::{MetadataRecord, Operation, Resource};
 use raftsman_protocol::messages::unregister_controller::{UnregisterControllerRequest, UnregisterControllerResponse};

@@ -1,4 +1,5 @@
-//! Finalizes levels of features (KIP-584, KIP-778): all that a request names, or none.
+//! Handles UpdateFeatures, which finalizes feature levels (KIP-584, KIP-778). If one update in a request is invalid,
+//! none is applied.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use super::call::Call;
 use super::configs::clear_elr;
 use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rejection, unsupported};
 
-/// From this version on the request has an upgrade type. Earlier versions have a flag.
+/// The first API version with the `upgrade_type` field, which replaces `allow_downgrade`.
 const UPGRADE_TYPES_FROM: i16 = 1;
 /// The last version whose response has a result for each feature.
 const RESULTS_UNTIL: i16 = 1;

@@ -25,10 +25,11 @@ pub struct DirectoryAssignment {
     pub failed: bool,
 }
 
-/// Removes replicas in directories that went offline from ISR and ELR, and records the failure in the
-/// broker's registration. A failed directory often works again after a restart. So the last leader
-/// remains recorded (KIP-966); otherwise a partition whose other replicas are gone could never get a
-/// leader again.
+/// Handles the failure of a broker's log directories: removes their replicas from the ISR and ELR, and marks the
+/// directories offline in the broker's registration.
+///
+/// Such a replica can still be the last known leader (KIP-966), because a failed directory often works again after a
+/// restart. Otherwise a partition whose other replicas are gone could never get a leader again.
 pub(in crate::decide) fn offline(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -65,9 +66,8 @@ fn with_failed(before: &BrokerRegistration, failed: &[DirectoryId]) -> Option<Br
     (after != *before).then_some(after)
 }
 
-/// Records which replicas a broker has in which directories. Replicas in a directory that has
-/// already failed are removed from ISR and ELR, in case the directory failed before they were
-/// recorded.
+/// Records which log directory holds each of a broker's replicas. A replica that is reported in a failed directory
+/// leaves the ISR and ELR now, because its location may have been unknown when the directory failed.
 pub(in crate::decide) fn assign(
     context: &DecisionContext<'_>,
     request: &AssignDirectories,

@@ -9,7 +9,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::registration::RegisterBroker;
 use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
 
-/// The maximum number of a broker's former directories whose generations are remembered.
+/// How many directories that a broker no longer uses keep their generation in the metadata. The generation reveals
+/// whether a directory that comes back is an outdated copy.
 const MAX_ABSENT_DIRECTORIES: usize = 64;
 
 /// The highest generations that a broker's directories are known to have reached.

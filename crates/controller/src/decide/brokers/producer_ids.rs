@@ -12,9 +12,11 @@ use crate::decide::context::{
 
 const BLOCK: i32 = 1000;
 
-/// The range from which a cluster's first producer ID is drawn. The range is above the IDs of Kafka clusters, because a
-/// log from another cluster keeps its producer state and would treat a new producer's batches with the same ID as
-/// duplicates. The range is below 2⁵³ because some clients store IDs as floating-point numbers.
+/// The range from which a cluster's first producer ID is chosen at random.
+///
+/// It starts above the IDs that Kafka allocates. A log imported from Kafka keeps its producer state, so a new producer
+/// with the same ID could have its batches dropped as duplicates. It ends below 2⁵³, because some clients store IDs as
+/// floating-point numbers.
 const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
 
 /// The range of the random gap before each block. Without the gap, metadata restored from a backup

@@ -110,8 +110,8 @@ pub(in crate::decide) fn register(
     Ok(draft.finish(Registered { broker_epoch, cluster_id }))
 }
 
-/// Whether a running broker reports that it lacks replicas which the metadata assigns to it. The broker
-/// then waits for a new registration, so it gets one even if no partition changes.
+/// Whether a running broker is registering again to report corrupt or missing replicas. Such a request must not be
+/// treated as a retry, because the broker waits for a new broker epoch even if no partition changes.
 fn reports_new_losses(request: &RegisterBroker, present: &BrokerRegistration) -> bool {
     let runs_under_it = request.clean_shutdown_epoch == present.broker_epoch;
     runs_under_it && !(request.corrupt.is_empty() && request.missing.is_empty())
@@ -198,10 +198,11 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
         .map_err(|message| rejection(ErrorCode::UnsupportedVersion, message))
 }
 
-/// Whether the registered process may still be running alongside the process that is registering. Two
-/// processes cannot listen on the same address, so a request from the same address is a restart. A
-/// request from another address has to wait until the session expires. Otherwise a second process with
-/// the same `node.id` could replace a live broker before a new controller has received any heartbeat.
+/// Detects a duplicate `node.id`: returns whether the process that is already registered may still be running.
+///
+/// A newly active controller may not have had a heartbeat from that process yet. A request with the same listeners then
+/// counts as a restart, because two processes cannot listen on one address. A request with other listeners is rejected
+/// until the session expires.
 fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, liveness: Liveness) -> bool {
     match liveness {
         Liveness::Lives => true,

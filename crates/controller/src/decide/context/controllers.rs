@@ -6,8 +6,8 @@ use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_types::BrokerId;
 
-/// The features just reported by each voter and each reachable learner. The value is `None` for a voter
-/// that does not respond, and empty for a release that reports no features.
+/// The feature levels that each voter and each reachable learner supports, according to the latest poll. The value is
+/// `None` for a voter that did not respond, and empty for a release that reports no features.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 

@@ -18,7 +18,7 @@ pub struct DecisionContext<'a> {
     pub wall_time: WallTime,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
-    /// Whether a broker has returned so recently that clients may still avoid it.
+    /// Whether a broker rejoined so recently that clients may still be backing off from reconnecting to it.
     pub is_just_back: &'a dyn Fn(BrokerId) -> bool,
     /// Whether a broker has asked for a controlled shutdown.
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,

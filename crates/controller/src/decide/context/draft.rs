@@ -29,7 +29,8 @@ const DRAFT_BYTES: usize = 160 * 1024;
 /// stays below the 8 MiB limit of a message between controllers.
 const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
-/// Records that are being decided, and the image that includes them.
+/// Collects the metadata records for one request and groups them into log entries. Each record is also applied to a
+/// private copy of the image, so that later steps of the request see the earlier changes.
 #[derive(Debug)]
 pub(in crate::decide) struct Draft {
     image: MetadataImage,
@@ -112,9 +113,9 @@ impl Draft {
         }
     }
 
-    /// Makes the changes that a client asked for in one topic. They go into one entry, so that no
-    /// broker sees a part of them and a controller that fails leaves all or none. Only changes of
-    /// over 10,000 existing partitions can exceed an entry and be split.
+    /// Runs `change` and puts all its records into one log entry, so that a client's change of one topic is atomic,
+    /// even across a controller failover. The records are split only above `TOPIC_BYTES`, which takes a change of over
+    /// 10,000 existing partitions.
     pub fn as_one_entry<T>(&mut self, change: impl FnOnce(&mut Draft) -> T) -> T {
         self.split_bytes = TOPIC_BYTES;
         let result = change(self);

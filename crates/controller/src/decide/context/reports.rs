@@ -12,7 +12,8 @@ pub trait BrokerReports {
     /// Returns the time since the latest new log report for the partition, or zero if there has been none.
     fn since_last_log(&self, at: TopicIdPartition) -> Duration;
     fn generations(&self, broker: BrokerId) -> Option<&Generations>;
-    /// Whether this controller has seen the broker go away without a controlled shutdown.
+    /// Whether the broker is down after a failure: this controller saw it fenced without a controlled shutdown, and it
+    /// has not been unfenced since.
     fn has_failed(&self, broker: BrokerId) -> bool;
 }
 

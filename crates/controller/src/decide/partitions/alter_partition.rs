@@ -11,8 +11,9 @@ use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::maybe_complete_reassignment;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
-/// The maximum number of leader epoch bumps in one request. Each record raises an epoch by only one,
-/// because older releases cannot replay more. A replica that needs more bumps sends another request.
+/// Limits the records that one request writes to raise leader epochs above the epochs in the sender's logs. Each record
+/// raises an epoch by only one, because older releases cannot replay more. A replica that needs a higher epoch sends
+/// another request.
 const MAX_EPOCH_RECORDS: usize = 10_000;
 
 /// A leader's request to change the ISR of its partitions.
@@ -34,8 +35,8 @@ pub struct PartitionIsr {
     pub new_isr: Vec<BrokerReference>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last leader epoch in the sender's log. If it is set, the request asks for a leader epoch above it instead of
-    /// an ISR change. Followers may also send such a request.
+    /// If set, this is not an ISR change: the sender asks the controller to raise the partition's leader epoch above
+    /// this value, the last epoch in the sender's log. Followers may also send such a request.
     pub log_epoch: Option<LeaderEpoch>,
     /// The intact replica that should lead. A sender whose own replica is corrupt sets this instead of requesting an
     /// ISR change.

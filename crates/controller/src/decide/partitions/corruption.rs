@@ -6,9 +6,11 @@ use raftsman_types::{BrokerId, ErrorCode};
 use super::election::{Election, Target, without};
 use crate::decide::context::{DecisionContext, Draft};
 
-/// Makes the intact replica lead. A corrupt leader stays in the ISR, because it repairs its log in place. A corrupt
-/// follower reports only if it has to replicate the log again, so it leaves the ISR and the ELR. The leader epoch rises
-/// in both cases, so that the leader cannot add that follower back based on its earlier acks.
+/// Returns the partition change for a corruption report, after which the `intact` replica is the leader.
+///
+/// A corrupt leader stays in the ISR, because it repairs its log in place. A follower reports corruption only if it has
+/// to replicate the log again, so it leaves the ISR and the ELR. The leader epoch always increases, so that the leader
+/// cannot add that follower back based on its earlier acks.
 pub(super) fn rely_on_intact(
     context: &DecisionContext<'_>,
     draft: &Draft,

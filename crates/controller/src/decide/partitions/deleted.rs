@@ -1,7 +1,7 @@
-//! Keeps deleted topics for a while, and tracks which brokers still have their records.
+//! Retains deleted topics so that they can be undeleted, and tracks which brokers still have their records.
 //!
-//! A topic that expires with remote logs leaves an abandoned key prefix in the metadata, until a
-//! broker reports that it has deleted its objects.
+//! When a topic with remote logs expires, its object storage prefix is marked as abandoned in the metadata. The mark is
+//! removed once a broker reports that it has deleted the objects.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,8 +29,8 @@ const MAX_ABANDONED_PREFIXES: usize = 100_000;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
-    /// Replicas of deleted or undeleted topics whose files the sender does not have. An entry applies
-    /// only while its partition has this epoch, because the sender may copy the records again.
+    /// Replicas of deleted or undeleted topics whose files the sender does not have. An entry is ignored if the
+    /// partition epoch has changed, because the sender may have replicated the records again since.
     pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
     /// Topics whose abandoned prefixes in object storage are now empty.
     pub emptied: Vec<TopicId>,

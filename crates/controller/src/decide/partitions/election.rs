@@ -21,9 +21,9 @@ pub(in crate::decide) struct Target {
     pub lost: Vec<BrokerId>,
     /// The broker whose registration causes this election.
     pub registering: Option<BrokerId>,
-    /// The preferred choice of leader.
+    /// The replica to elect if possible. It is ignored unless it is in `isr`, may lead, and is not demoted.
     pub leader: Option<BrokerId>,
-    /// Whether any replica may lead if none has all records, whatever the topic's settings say.
+    /// Forces an unclean election if no clean one is possible, regardless of `unclean.leader.election.enable`.
     pub unclean: bool,
     /// Whether the election must finish now, instead of leaving the partition leaderless until the replicas report
     /// their logs.

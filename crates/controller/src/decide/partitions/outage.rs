@@ -1,4 +1,5 @@
-//! The stages of an election in which no in-sync replica can lead. They compare the replicas' logs.
+//! Leader election for a partition in which no in-sync replica can lead. The leader is chosen by comparing the logs
+//! that the replicas' brokers report.
 //!
 //! Brokers report a log only after they see that its partition has no leader. An election that waits
 //! for a report therefore leaves the partition without a leader, and is repeated later.
@@ -11,17 +12,23 @@ use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 use super::election::{Election, Target, directory_of, is_in_missing_directory};
 use crate::decide::context::{Liveness, ReportedLog};
 
-/// How long an election waits for a second candidate if its only candidate is a broker that has just returned.
+/// How long an election waits for other replicas to report their logs if the only candidate has just rejoined. After an
+/// outage of several brokers, the first one back may not have the most complete log.
 const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a running broker may take to report its log, or to be unfenced.
+/// How long an election waits for a running broker to report its log or to be unfenced, before it continues without
+/// that broker.
 const RUNNING_BROKER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long an automatic unclean election waits for a failed broker, if the candidate may be stale or nearly empty.
+/// How long an automatic unclean election is delayed so that a crashed broker can return with its replica. The delay
+/// applies only if electing now could lose much of the log: the only candidate may have been restored from an old disk
+/// snapshot, or all candidates are still being added by a reassignment.
 const FAILED_BROKER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Replaces `FAILED_BROKER_TIMEOUT` for a broker that is probably under maintenance. The value is
-/// Kafka's `unclean.recovery.timeout.ms`.
+/// How long an automatic unclean election waits for an unavailable replica whose broker is not known to have crashed,
+/// for example after a controlled shutdown. It applies instead of `FAILED_BROKER_TIMEOUT`. The value is Kafka's
+/// `unclean.recovery.timeout.ms`.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The times after a partition's last log report at which its election has to be repeated, in ascending order.
+/// When the controller retries a leaderless partition's election, measured from the partition's last log report. There
+/// is one retry as each of the timeouts expires. Must be in ascending order.
 pub const ELECTION_TIMEOUTS: [Duration; 4] =
     [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_BROKER_TIMEOUT, MAINTENANCE_TIMEOUT];
 

@@ -5,8 +5,8 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use super::election::{Election, Target, partitions_where};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The maximum number of leaderships that move in one step while their leaders still serve. The next
-/// step follows when all brokers have applied this one.
+/// The batch size for moving leaderships away from live brokers, in a leader rebalance, controlled shutdown or
+/// demotion. The next batch waits for the brokers to apply the previous one.
 pub const MAX_LEADER_MOVES_PER_STEP: usize = 2000;
 
 /// Whether the preferred replica could lead the partition but does not.

@@ -1,4 +1,4 @@
-/// CRC-32C (Castagnoli), reflected.
+/// The lookup table for CRC-32C (Castagnoli), built from the reflected polynomial.
 const TABLE: [u32; 256] = {
     let mut table = [0; 256];
     let mut byte = 0;
@@ -15,8 +15,7 @@ const TABLE: [u32; 256] = {
     table
 };
 
-/// The CRC-32C of the parts in sequence. One table lookup per byte is fast enough for values of 8
-/// KiB.
+/// Computes the CRC-32C of the concatenated `parts`, with one table lookup per byte.
 pub(in crate::raft) fn crc32c(parts: &[&[u8]]) -> u32 {
     let step = |crc: u32, byte: &u8| TABLE[((crc ^ u32::from(*byte)) & 0xff) as usize] ^ (crc >> 8);
     !parts.iter().flat_map(|part| part.iter()).fold(!0, step)

@@ -1,4 +1,4 @@
-//! The number of writes that the store has flushed, in a file of its own.
+//! Detects that sled has lost flushed writes, by recording their number in a separate marker file.
 //!
 //! sled mistakes corruption in its file for an interrupted write, and drops everything after it. The store counts its
 //! writes, so a count below the marker's reveals the loss. The marker is written after each flush and is not flushed

@@ -28,7 +28,8 @@ pub(in crate::raft) struct SledStore {
     directory: File,
     path: PathBuf,
     directory_changed: Mutex<Option<SystemTime>>,
-    /// The number of batches ever written. Each batch also stores this count.
+    /// The number of batches ever written, which is stored with each batch. If it is below the count in `flushed` at
+    /// startup, sled has lost writes.
     writes: Mutex<u64>,
     flushed: Mutex<FlushMarker>,
 }
@@ -76,8 +77,8 @@ impl SledStore {
         Ok(store)
     }
 
-    /// Whether sled has moved pages to files in `blobs/`, which it never flushes, or may do so
-    /// because of values that an earlier release wrote. See [`MAX_VALUE_BYTES`].
+    /// Whether the store must be rewritten with smaller values to be durable: sled has moved large pages to `blobs/`,
+    /// which it never flushes, or an earlier release wrote values over [`MAX_VALUE_BYTES`] that may cause this.
     pub fn has_large_pages(&self) -> io::Result<bool> {
         let has_files = match fs::read_dir(self.path.join("blobs")) {
             Ok(mut entries) => entries.next().transpose()?.is_some(),
@@ -92,7 +93,7 @@ impl SledStore {
         Ok(has_files || has_values)
     }
 
-    /// Writes values of any size and does not count the write, as earlier releases did.
+    /// Passes a batch directly to sled. Unlike `write`, it neither checks the value sizes nor updates the write count.
     pub fn apply(&self, batch: Vec<Write>) -> io::Result<()> {
         let mut changes = sled::Batch::default();
         for write in batch {

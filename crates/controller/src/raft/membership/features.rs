@@ -1,4 +1,5 @@
-//! Asks the controllers which features they support, and keeps out those that lack a finalized one.
+//! Collects the feature levels that the controllers support, and rejects or stops a controller that does not support a
+//! finalized level.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,8 +12,8 @@ use crate::raft::quorum::description::Description;
 
 /// Requests are retried, because a cached connection may be stale and a busy controller may respond late.
 const ATTEMPTS: usize = 3;
-/// The number of attempts during cluster formation. It is higher, because a new cluster collects the controllers'
-/// features and initial users only once.
+/// How many times a controller is asked for its features and initial users during cluster formation. It is higher than
+/// `ATTEMPTS`, because a new cluster collects them only once.
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {

@@ -27,7 +27,7 @@ use crate::raft::types::{QuorumNode, RaftId};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(50);
-/// How long this controller keeps retrying while another process uses its `node.id`, before it stops. The delay gives a
+/// How long a `node.id` conflict or a rejected join request may persist before this controller stops. The delay gives a
 /// node that is being replaced time to exit.
 const REJECTED_FOR: Duration = Duration::from_secs(5);
 /// How long a controller waits for a cluster before it logs the reason for waiting.
@@ -40,7 +40,7 @@ pub(super) struct Search {
     drawn_cluster_id: Option<Arc<str>>,
     /// Why the last attempt to join failed.
     not_joined: Option<String>,
-    /// The leader has accepted this controller, but has not sent anything yet.
+    /// Whether the leader has already accepted a join request, so that the join is logged only once.
     pub is_admitted: bool,
     rejected: LastingError,
     contradicted: LastingError,
@@ -74,7 +74,8 @@ impl Search {
 struct LastingError(Option<Instant>);
 
 impl LastingError {
-    /// Returns the reason as an error once it has lasted for [`REJECTED_FOR`].
+    /// Records the current problem, or `None` if there is none. Returns it as an error once every call for
+    /// [`REJECTED_FOR`] has reported a problem.
     fn check(&mut self, reason: Option<String>) -> Result<(), String> {
         let Some(reason) = reason else {
             self.0 = None;

@@ -3,8 +3,8 @@ use std::time::Duration;
 use raftsman_types::BrokerId;
 use tokio::time::Instant;
 
-/// How long a candidate with a majority waits for the others, so that a cluster whose nodes start
-/// together is formed with all of them.
+/// How long cluster formation waits for the remaining voters once a majority is present, so that nodes that start
+/// together all become initial voters.
 const GRACE: Duration = Duration::from_millis(500);
 
 /// Decides whether enough of the listed voters are present to form a cluster. It does no I/O. There is no time limit: a

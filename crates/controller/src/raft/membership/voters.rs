@@ -24,7 +24,7 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// How long to wait for another voter change to finish.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the members may take to apply a change that was made.
+/// How long a voter change is retried, and then how long the leader waits for the change to be committed and applied.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a controller may take to catch up if it has asked to become a voter (auto-join).
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);

@@ -111,7 +111,7 @@ impl WaitReason<'_> {
         !self.listed.is_empty() && !other.listed.is_empty() && !self.listed.keys().eq(&other.listed)
     }
 
-    /// Describes which of the configured controllers do not respond.
+    /// Describes which of the initial voters do not respond.
     fn absent(&self) -> String {
         let responds = |address: &String| self.others.iter().any(|other| other.address == *address);
         let listed = self.listed.iter().filter(|(id, _)| **id != self.own);

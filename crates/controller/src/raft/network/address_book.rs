@@ -20,7 +20,7 @@ pub(in crate::raft) struct AddressBook {
     metadata_dir: PathBuf,
     earlier_life: Option<String>,
     reform_command: String,
-    /// How often each member was not found at its most likely address.
+    /// The number of failed attempts to reach each member. The count selects which of its addresses is tried next.
     misses: RwLock<BTreeMap<BrokerId, usize>>,
     /// For each member whose address has changed: its entry in the Raft membership, and the entry that it reports now.
     moves: RwLock<BTreeMap<BrokerId, (QuorumNode, QuorumNode)>>,
@@ -75,7 +75,7 @@ impl AddressBook {
         &self.initial_voters
     }
 
-    /// The hosts of all configured controllers.
+    /// The hosts in `controller.quorum.voters` and `controller.quorum.bootstrap.servers`.
     pub fn hosts(&self) -> BTreeSet<String> {
         self.voters.values().chain(&self.bootstrap).map(|(host, _)| host.clone()).collect()
     }
@@ -85,7 +85,7 @@ impl AddressBook {
         self.bootstrap.iter().map(|(host, port)| format_address(host, *port)).collect()
     }
 
-    /// The possible addresses of a member, the most likely one first.
+    /// The possible addresses of a member, in the order in which to try them.
     pub fn addresses_of(&self, node: &QuorumNode) -> Vec<(String, u16)> {
         let moves = self.moves.read();
         let moved = moves.get(&node.node_id).filter(|(known, _)| known == node).map(|(_, moved)| moved);
@@ -100,7 +100,7 @@ impl AddressBook {
         addresses
     }
 
-    /// Notes that the member is not at this address. Its next address is tried then.
+    /// Records that the member was not reached at `address`, so that the next attempt uses its next address.
     pub fn mark_missed(&self, node: &QuorumNode, address: &str) {
         if self.addresses_of(node).len() > 1 && self.address_of(node) == address {
             *self.misses.write().entry(node.node_id).or_default() += 1;
@@ -115,7 +115,7 @@ impl AddressBook {
         }
     }
 
-    /// The most likely address of a member, as `host:port`.
+    /// The `host:port` address to try next for a member.
     pub fn address_of(&self, node: &QuorumNode) -> String {
         let addresses = self.addresses_of(node);
         addresses.first().map(|(host, port)| format_address(host, *port)).unwrap_or_default()

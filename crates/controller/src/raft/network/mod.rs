@@ -165,7 +165,8 @@ impl Network {
         reply
     }
 
-    /// Notes that the member is alive, or that it was not found at the address.
+    /// Records the outcome of a request. A response updates the member's last contact time. If the member is
+    /// unreachable, the next request uses its next address.
     fn record_contact<T, E: std::error::Error>(&self, response: &Result<T, RpcError<E>>) {
         match (response, &self.connection) {
             (Ok(_), _) => self.contacts.record_response(self.target),

@@ -82,7 +82,7 @@ pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
     }
 }
 
-/// Whether a new connection outlasts the time that a killed process needs to close its listener.
+/// Watches a new connection for `LIVENESS_WINDOW`, and reports it as refused if the peer closes it in that time.
 async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
     match tokio::time::timeout(LIVENESS_WINDOW, connection.read(&mut first)).await {

@@ -16,7 +16,7 @@ use crate::raft::types::{Metrics, QuorumNode, RaftId};
 /// How long a controller may take to describe itself.
 pub(in crate::raft) const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Another controller, as it describes itself.
+/// A controller's response to DescribeMember: its identity, its cluster and the state of its metadata log.
 #[derive(Debug, Clone)]
 pub(in crate::raft) struct Description {
     /// The address at which the controller responded.
@@ -93,7 +93,7 @@ impl Quorum {
         self.describe(addresses).await
     }
 
-    /// The address at which a member responds, or else its most likely one.
+    /// Finds which of a member's addresses it responds at. Falls back to the address book's current choice.
     pub(in crate::raft) async fn locate(&self, id: RaftId, node: &QuorumNode) -> String {
         let addresses = self.all_addresses_of([node]);
         let responses = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };

@@ -18,12 +18,13 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 /// How many round-trip times are kept per controller. The minimum is used, because a busy machine inflates some.
 const MAX_SAMPLES: usize = 4;
 
-/// The round trips to the other controllers by address.
+/// The most recent round-trip times to each of the other controllers, by address.
 #[derive(Debug, Default)]
 pub(super) struct Distances(BTreeMap<String, VecDeque<Duration>>);
 
 impl Distances {
-    /// Adds a measurement. A controller that does not respond several times is forgotten.
+    /// Adds a round-trip sample. `None` (no response) drops the oldest sample instead, so that a stopped controller
+    /// eventually has no effect on the timeouts.
     fn note(&mut self, address: &str, round_trip: Option<Duration>) {
         let recent = self.0.entry(address.to_owned()).or_default();
         recent.extend(round_trip);
@@ -80,7 +81,7 @@ impl Quorum {
         pace::set_pace(pace_for(response_time, self.heartbeat_interval()));
     }
 
-    /// The addresses of all other controllers that are listed or members.
+    /// The addresses of the other controllers in `controller.quorum.voters` or in the Raft membership.
     fn other_addresses(&self) -> Vec<String> {
         let own = self.address_book.own().node_id;
         let listed = self.address_book.listed().into_iter().filter(|(id, _)| *id != own).map(|(_, address)| address);

@@ -33,13 +33,14 @@ const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
 /// The initial backoff before the member with the best log repeats its election. The backoff doubles each time, so that
 /// on a slow disk a new election does not cancel the previous one, whose votes need two flushes.
 const REPEAT: Duration = Duration::from_millis(12);
-/// How long the other members wait for the best one before they compare logs again.
+/// The length of an election round: how long the voter with the most up-to-date log gets to win before the voters
+/// compare their logs again.
 const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
 /// How many flushes a voter may need before it grants a vote, including those that it has already queued.
 const FLUSHES_PER_ELECTION: u32 = 4;
-/// After this time the election is left to Raft's own timers.
+/// How long the fast failover keeps starting elections before it falls back to Raft's election timeout.
 const FAST_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before the broken stream of a live leader is opened again.
+/// The backoff before reopening the stream that monitors the leader, if the stream ended but the leader is alive.
 const REOPEN: Duration = Duration::from_millis(20);
 /// How long a controller may take to accept a connection. Connections to a killed container hang instead of being
 /// refused.
@@ -55,12 +56,12 @@ enum Role {
     Lead,
     /// This member waits, because another member's log is more up to date.
     Wait,
-    /// This member is not a voter, or no majority responds.
+    /// This member starts no election, because it is not a voter or no majority responds.
     Watch,
 }
 
 impl Quorum {
-    /// Watches the current leader until Raft stops.
+    /// Monitors each successive leader, and starts an election if it dies or is demoted. Runs until Raft stops.
     pub async fn watch_leaders(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut watched = None;
@@ -82,9 +83,8 @@ impl Quorum {
         Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
     }
 
-    /// Keeps a stream to the leader. Returns when another member leads, when this leader is dead
-    /// or demoted and was replaced, or when the stream has to be opened again. Returns false when Raft has
-    /// stopped.
+    /// Waits for a sign that `leader` is dead or demoted, such as a broken stream, and starts an election if that is
+    /// confirmed. Also returns when the leader changes. Returns false only if Raft has stopped.
     async fn follow(
         &self,
         leader: RaftId,

@@ -62,8 +62,9 @@ pub(super) fn contradict(a: LogId, b: LogId) -> bool {
     (a.index <= b.index && a.leader_id > b.leader_id) || (a.index >= b.index && a.leader_id < b.leader_id)
 }
 
-/// Compares a log with another member's checkpoint. `stored` is the log's checkpoint at the same
-/// index. The checksum matters because a member that was rolled back can lead the same term twice.
+/// Checks whether the local log contains another member's committed entry `theirs`, is behind it, or has diverged.
+/// `stored` is the local entry at the same index. Checksums are compared as well as log ids, because a member that was
+/// rolled back can lead the same term twice.
 fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb::Checkpoint) -> Comparison {
     let Some(log_id) = theirs.log_id.as_ref().map(log_id_from_pb) else { return Comparison::Compatible };
     let is_same = |stored: pb::Checkpoint| {
@@ -79,7 +80,7 @@ fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb:
 }
 
 impl Quorum {
-    /// The checkpoint of the last applied entry.
+    /// Returns the log id and checksum of the last applied entry, which other members use to detect diverged logs.
     fn checkpoint(&self) -> io::Result<Option<pb::Checkpoint>> {
         let Some(applied) = self.metrics().borrow().last_applied else { return Ok(None) };
         let log_id = Some(log_id_to_pb(&applied));

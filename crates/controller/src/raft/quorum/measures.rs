@@ -3,7 +3,7 @@ use raftsman_types::BrokerId;
 
 use super::{Quorum, QuorumState};
 
-/// The position of this controller's Raft log.
+/// This controller's Raft metrics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftMeasures {
     pub term: u64,

@@ -52,7 +52,7 @@ use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, Raft, Vote};
 /// How long a proposal may take before its outcome counts as unknown.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often a slow store is checked.
+/// The minimum interval between checks for a stalled flush of the metadata store.
 const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long Raft may take to stop. It may be waiting for a disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -97,7 +97,7 @@ pub(crate) struct Quorum {
     /// How long a leader may go without a response from a majority before it assumes that it may have been replaced.
     /// The time is measured on openraft's clock.
     quorum_silence: Duration,
-    /// The newest term in which this controller leads, and since when.
+    /// The latest term in which this controller was the leader, and when that leadership began.
     leads_since: Mutex<(u64, Instant)>,
     /// The number of leaders seen since startup, counting each once per term.
     elections: Counter,

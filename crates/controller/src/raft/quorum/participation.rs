@@ -50,7 +50,7 @@ pub(super) enum Conflict<'a> {
     Diverged(&'a Description),
 }
 
-/// What a controller knows about itself.
+/// This controller's own state, which is compared with its peers' responses to decide whether it may vote.
 pub(super) struct Own<'a> {
     pub raft_id: RaftId,
     pub node_id: BrokerId,
@@ -74,7 +74,8 @@ fn claims_leadership(peer: &Description) -> bool {
 }
 
 impl Own<'_> {
-    /// The other members that share this controller's history.
+    /// Selects the responses of the other members that share this controller's log history. Returns an error if a
+    /// response shows that this controller must stop.
     pub fn peers<'a>(&self, responses: &'a [Description]) -> Result<Vec<&'a Description>, Conflict<'a>> {
         let (same_id, mut peers): (Vec<_>, Vec<_>) = responses
             .iter()
@@ -112,7 +113,8 @@ impl Own<'_> {
         Ok(peers)
     }
 
-    /// The newest entry that this controller is known to have had.
+    /// The last entry that this controller has acknowledged, according to its own and its peers' records. If its log
+    /// ends before that entry, the log was rolled back.
     pub fn acknowledged(&self, peers: &[&Description]) -> Option<LogId> {
         let reports = peers.iter().map(|peer| &peer.log).chain([&self.log]);
         reports.filter_map(|report| report.acknowledged.get(&self.raft_id)).max().copied()

@@ -21,7 +21,7 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Debug, Default)]
 pub(super) struct SlowVoters {
     majority_flush_time: Mutex<Duration>,
-    /// The most recent vote that a candidate has requested.
+    /// The candidate and term of the latest vote request, which `is_superseded` uses to skip obsolete requests.
     last_request: Mutex<Option<Vote>>,
 }
 
@@ -67,8 +67,8 @@ impl Quorum {
         }
     }
 
-    /// Waits until Raft has finished its flush, and returns whether the candidate has meanwhile started a
-    /// later election. A voter that flushed every repeated request would fall further and further behind.
+    /// Whether a vote request is obsolete, because its candidate started a later election while Raft was busy flushing.
+    /// Waits for that flush. A slow voter that flushed a vote for every request would fall further and further behind.
     pub(in crate::raft) async fn is_superseded(&self, vote: Vote) -> bool {
         *self.slow_voters.last_request.lock() = Some(vote);
         let is_running = self.raft.is_initialized().await.is_ok();

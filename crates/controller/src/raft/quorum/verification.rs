@@ -33,7 +33,7 @@ pub(in crate::raft) struct Verification {
     participation: watch::Sender<Option<Participation>>,
     /// When a leader's request was last accepted.
     leader_heard: parking_lot::Mutex<Option<Instant>>,
-    /// When a majority first responded.
+    /// When a majority of the voters first responded. The `GRACE` period starts then.
     majority_since: OnceLock<Instant>,
     /// Whether the leader's `controller.quorum.voters` lacks this node, so that the leader will not promote it.
     is_unlisted: AtomicBool,
@@ -41,7 +41,8 @@ pub(in crate::raft) struct Verification {
     pub former_members: parking_lot::Mutex<Vec<Description>>,
     /// Triggers a verification. It is notified when another controller has committed entries that this one lacks.
     pub is_due: Notify,
-    /// A peer that knows the current leader. It is set only while no leader contacts this controller.
+    /// A peer that knows the current leader, used to find where to send a rejoin request. It is set only while no
+    /// leader contacts this controller.
     pub leader_known_to: watch::Sender<Option<Description>>,
 }
 
@@ -119,7 +120,7 @@ impl Quorum {
         }
     }
 
-    /// Stops this controller, and returns the reason.
+    /// Stops this controller with a fatal error that describes `conflict` and how to rejoin. Returns that message.
     fn stop_for(&self, conflict: &str) -> String {
         let reason = format!("{conflict}. {}", self.rejoin_remedy());
         self.fail(reason.clone());

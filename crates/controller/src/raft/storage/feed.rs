@@ -20,7 +20,8 @@ pub(crate) struct MetadataFeed {
 #[derive(Debug, Default)]
 struct FeedState {
     image: MetadataImage,
-    /// Consecutive applied batches. The last one led to the image's version.
+    /// The most recently applied batches with their encoded sizes, oldest first. They let a lagging watcher catch up
+    /// without a snapshot.
     tail: VecDeque<(Arc<Batch>, usize)>,
     tail_bytes: usize,
     /// The size of the entries since the last snapshot was requested.
@@ -31,7 +32,7 @@ struct FeedState {
 #[derive(Debug)]
 pub(crate) enum FeedRead {
     UpToDate,
-    /// The batches that the watcher lacks, in order.
+    /// The next batches that the watcher lacks, oldest first.
     Batches(Vec<Arc<Batch>>),
     /// The whole image, because the watcher's version is too old.
     Snapshot(Box<MetadataImage>),

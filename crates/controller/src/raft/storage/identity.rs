@@ -41,12 +41,12 @@ pub(crate) enum IdentityError {
     OtherCluster { found: String, expected: String },
 }
 
-/// The cluster that this controller is bound to.
+/// The cluster that this controller has joined or promised to help form. Other clusters' messages are rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub cluster_id: Arc<str>,
-    /// The controller that is forming the cluster, and that this controller has promised to support. `None` once this
-    /// controller has joined a formed cluster.
+    /// The controller that this one promised to form the cluster with, which may be itself. `None` if this controller
+    /// joined an existing cluster instead.
     pub promised_to: Option<RaftId>,
 }
 

@@ -18,9 +18,9 @@ use crate::raft::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig,
 const VOTE: &[u8] = b"mvote";
 const COMMITTED: &[u8] = b"mcommitted";
 const PURGED: &[u8] = b"mpurged";
-/// The size at which an AppendEntries request takes no further entry.
+/// The soft size limit for the log entries that are read at a time, for example for one AppendEntries request.
 const MAX_READ_BYTES: usize = 256 << 10;
-/// How many entries the checksum of a checkpoint covers.
+/// How many consecutive entries are checksummed when two members compare their logs. See `LogStore::checkpoint`.
 const CHECKPOINT_ENTRIES: u64 = 4;
 
 /// Raft's log and vote in a [`MetaStore`].

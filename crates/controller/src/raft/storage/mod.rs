@@ -62,7 +62,7 @@ pub(crate) enum OpenError {
     Lacks {
         path: std::path::PathBuf,
         reason: io::Error,
-        /// The resource that ran out.
+        /// The missing resource or permission, such as "disk space".
         lacks: &'static str,
         remedy: &'static str,
     },

@@ -123,7 +123,7 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
     Ok((meta, MetadataImage::from_snapshot(head.metadata_version, records)))
 }
 
-/// The last entry that is in a snapshot on the disk. Purging the log waits for it.
+/// Tracks the last log index that a snapshot on disk covers, so that the log is never purged beyond that index.
 ///
 /// openraft purges a follower's log as soon as it has received a snapshot, while that is still being installed. A node
 /// killed in between would have neither the log nor the snapshot.
@@ -208,8 +208,8 @@ impl SnapshotDirectory {
         Ok(copied)
     }
 
-    /// Makes these bytes the current snapshot. When this returns, they are on the disk and older
-    /// snapshots are gone. A failed attempt leaves nothing behind and can be repeated.
+    /// Writes and flushes a snapshot with its backup copy, and then deletes older snapshots. It is safe to retry after
+    /// a failure.
     pub fn write(&self, meta: &SnapshotMeta, bytes: &[u8]) -> io::Result<()> {
         let index = meta.last_log_id.map(|log_id| log_id.index);
         let target = self.path.join(format!("{:020}.{SUFFIX}", index.unwrap_or(0)));

@@ -224,7 +224,7 @@ where
     }
 }
 
-/// Runs an operation on whole snapshots on another thread, so that it does not delay heartbeats.
+/// Runs snapshot encoding or I/O on a blocking thread, so that it does not delay Raft's heartbeats.
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await.unwrap_or_else(|e| Err(io::Error::other(e)))
 }

@@ -20,7 +20,8 @@ pub struct LastState {
     pub term: u64,
     pub index: u64,
     pub voters: Vec<QuorumNode>,
-    /// The index of the newest entry that any member is known to have had.
+    /// The highest log index that any member is known to have acknowledged. If it is above `index`, this controller's
+    /// log lacks committed entries.
     pub acknowledged_index: u64,
 }
 

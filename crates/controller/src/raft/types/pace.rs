@@ -25,8 +25,8 @@ thread_local! {
     static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false }) };
 }
 
-/// A clock that can run slower than real time. It read `paced` at the real time `real`, both measured from `ORIGIN`.
-/// Since then it has been running slower than real time by the factor `pace`.
+/// A clock that runs `pace` times slower than real time. `paced` and `real` are its own time and the real time when it
+/// was last adjusted, both measured from `ORIGIN`.
 #[derive(Debug, Clone, Copy)]
 struct Clock {
     pace: f64,

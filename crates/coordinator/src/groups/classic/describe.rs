@@ -51,7 +51,8 @@ pub(crate) fn describe_stored(group_id: &Str) -> DescribedGroup {
     }
 }
 
-/// Describes a group that does not exist, or is of another type. `what` says which.
+/// Describes a group as `Dead` because it does not exist or is not a classic group. `what` completes the error message,
+/// which starts with the group id.
 pub(crate) fn describe_absent(group_id: &Str, version: i16, what: &str) -> DescribedGroup {
     let mut described =
         DescribedGroup { group_id: group_id.clone(), group_state: "Dead".into(), ..DescribedGroup::default() };

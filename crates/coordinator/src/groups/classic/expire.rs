@@ -39,7 +39,7 @@ impl Group {
         self.complete_join_if_all_joined(ctx);
     }
 
-    /// Cancels all of the group's timers. The group is dropped next.
+    /// Cancels all of the group's timers, before the group is removed.
     pub(crate) fn cancel_timers(&mut self, deadlines: &mut Deadlines<Timer>) {
         for (member_id, until) in std::mem::take(&mut self.pending) {
             deadlines.cancel(until, &self.id, Timer::Pending(member_id));

@@ -45,7 +45,7 @@ impl Group {
         self.set_session(ctx, &id, ends);
     }
 
-    /// Sets the end of a session. The timer is only moved if it would otherwise fire too late.
+    /// Sets when a member's session expires. The timer is rescheduled only if it would otherwise fire too late.
     pub(super) fn set_session(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, ends: MonotonicTime) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_ends = ends;

@@ -157,7 +157,7 @@ impl Group {
         self.rebalance(ctx);
     }
 
-    /// Adds a member to all indexes.
+    /// Inserts a member, and updates the static member map, the protocol counts and the count of joined members.
     pub(super) fn insert_member(&mut self, member: Member) {
         if let Some(instance) = &member.instance_id {
             self.static_members.insert(instance.clone(), member.id.clone());

@@ -77,13 +77,14 @@ impl Member {
         found.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
     }
 
-    /// Whether the member is waiting for a response, and so cannot send heartbeats.
+    /// Whether the member's session must not expire, because it cannot send heartbeats while it awaits a JoinGroup or
+    /// SyncGroup response. Always false for a new member, whose first join may time out.
     pub fn is_waiting(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
 }
 
-/// The protocols, copied out of the request's frame.
+/// Copies the protocols out of a JoinGroup request, so that the member does not keep the request buffer alive.
 pub(super) fn owned_protocols(protocols: &[JoinGroupRequestProtocol]) -> Vec<(Str, Bytes)> {
     let owned = |p: &JoinGroupRequestProtocol| (p.name.detached(), Bytes::copy_from_slice(&p.metadata));
     protocols.iter().map(owned).collect()

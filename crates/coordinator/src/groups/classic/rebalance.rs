@@ -68,7 +68,7 @@ impl Group {
         self.join_phase = Some(JoinPhase { ends, initial });
     }
 
-    /// Ends the join phase, if there is one.
+    /// Cancels the join timer, and removes and returns the state of the join phase, if there is one.
     pub(super) fn cancel_join_timer(&mut self, deadlines: &mut Deadlines<Timer>) -> Option<JoinPhase> {
         let phase = self.join_phase.take()?;
         deadlines.cancel(phase.ends, &self.id, Timer::Join);

@@ -13,8 +13,8 @@ use crate::runtime::Origin;
 const SKIP_ASSIGNMENT_FROM: i16 = 9;
 
 impl Group {
-    /// Replaces a static member that came back as another process (KIP-345). The member gets a new member id and its
-    /// predecessor's place. In a stable group it also gets the assignment, without a rebalance.
+    /// Handles the JoinGroup of a restarted static member (KIP-345): gives it a new member id and fences the old one.
+    /// It keeps its assignment without a rebalance if the group is stable and the selected protocol stays the same.
     pub(super) fn replace_static_member(
         &mut self,
         ctx: &mut EventContext<'_>,

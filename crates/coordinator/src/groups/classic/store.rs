@@ -20,14 +20,14 @@ const MEMBER_OVERHEAD: usize = 64;
 const GROUP_OVERHEAD: usize = 160;
 
 impl Group {
-    /// Writes the generation with all members and assignments.
+    /// Writes the group's metadata record, with all members and their assignments, to `__consumer_offsets`.
     pub(crate) fn store_members(&self, ctx: &mut EventContext<'_>) -> Result<(), RecordTooLarge> {
         let record = self.record(ctx)?;
         ctx.write_remembered(record);
         Ok(())
     }
 
-    /// Builds the record of the generation with all members and assignments. Reports a record that is too large.
+    /// Builds the group's metadata record. Fails and reports an incident if its estimated size exceeds the limit.
     pub(crate) fn record(&self, ctx: &mut EventContext<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
         let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
@@ -40,7 +40,7 @@ impl Group {
         Ok(Record::Group { group: self.id.clone(), value: Some(value) })
     }
 
-    /// Writes a generation without members.
+    /// Writes the metadata record of a group that has become empty.
     pub(super) fn store_empty(&self, ctx: &mut EventContext<'_>) {
         ctx.write_remembered(Record::Group { group: self.id.clone(), value: Some(self.value(Vec::new())) });
     }

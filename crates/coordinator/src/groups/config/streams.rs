@@ -37,7 +37,7 @@ pub struct StreamsGroupConfig {
     pub max_size: usize,
 }
 
-/// The standby replicas of each stateful task.
+/// A streams group's settings for standby replicas: how many each stateful task gets, and how they are spread.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Standbys {
     pub count: usize,

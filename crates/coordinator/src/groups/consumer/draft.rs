@@ -30,7 +30,7 @@ pub(in crate::groups) struct DecisionInputs<'a> {
     pub image: &'a MetadataImage,
 }
 
-/// Why a request is rejected. Members of consumer groups are told the reason.
+/// The error code and error message for the response to a rejected request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::groups) struct Rejection {
     pub code: ErrorCode,
@@ -83,7 +83,7 @@ impl<'a> Draft<'a> {
         self.write(Change::Subscription(member_id.clone(), None));
     }
 
-    /// Starts the next epoch, in which all members get new targets.
+    /// Increments the group epoch, so that a new target assignment will be computed.
     pub fn bump_epoch(&mut self, metadata_hash: i64) {
         self.write_epoch(self.group.epoch() + 1, metadata_hash);
     }

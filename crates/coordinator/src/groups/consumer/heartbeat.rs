@@ -37,8 +37,8 @@ pub(in crate::groups) struct MemberHeartbeat<'a> {
     pub hints: AssignmentHints<'a>,
 }
 
-/// Handles a heartbeat: stores what has changed, makes a new assignment if needed, and moves the member towards its
-/// target. The response has no heartbeat interval yet.
+/// Handles a heartbeat: stores changes to the member's metadata, computes a new target assignment if needed, and moves
+/// the member towards its target. The caller sets the response's heartbeat interval.
 pub(in crate::groups) fn apply_heartbeat(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
@@ -90,10 +90,11 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
     set(&given.topic_partitions) != set(named.unwrap_or_default())
 }
 
-/// Starts a new epoch if subscriptions or their topics have changed, and makes its target assignment. Regular
-/// expressions are matched again for `caller`, whose permissions decide which topics the group may see. A group that
-/// waits for its assignment checks its topics only when the assignment is due, so that the cost of a join does not grow
-/// with all subscriptions.
+/// Keeps the target assignment up to date: bumps the group epoch if a subscription or a subscribed topic has changed,
+/// and computes the new assignment when it is due. Regular expressions match only topics that `caller` may describe.
+///
+/// While an assignment is pending, topics are not checked until it is due. Otherwise every join would have to hash all
+/// of the group's topics.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
@@ -251,7 +252,7 @@ pub(super) fn replace(draft: &mut Draft<'_>, old_id: &Str, new_id: &Str) {
     reset_member_epoch(draft, new_id, old.current.as_deref());
 }
 
-/// Resets the member epoch to 0. The member keeps its partitions.
+/// Resets a rejoining static member's epoch to 0. The member keeps its partitions.
 fn reset_member_epoch(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     let current = current.cloned().unwrap_or_default();
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });

@@ -8,10 +8,10 @@ use super::timers::{MemberOf, MemberTimers};
 /// How late a heartbeat may be before the member counts as possibly dead.
 const LATE: Duration = Duration::from_millis(500);
 
-/// State outside the log that influences the next assignment.
+/// The assignor's in-memory inputs, which help it give unowned partitions to members that will learn of them soon.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct AssignmentHints<'a> {
-    /// The member that sends this request. The sender can get unowned partitions immediately.
+    /// The member whose request triggers the assignment. It learns of its new partitions first, from the response.
     pub sender: &'a Str,
     pub timers: &'a MemberTimers,
     /// Whether a departed member's partitions are still unassigned.

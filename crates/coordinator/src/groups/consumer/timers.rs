@@ -50,7 +50,7 @@ pub(in crate::groups) struct LastResponse {
     pub unacknowledged_since: Option<MonotonicTime>,
 }
 
-/// A group's id and a member's id.
+/// Identifies a group member: the group id, then the member id.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct MemberOf<'a>(pub &'a Str, pub &'a Str);
 

@@ -9,10 +9,10 @@ use raftsman_types::{ErrorCode, Uuid, WallTime};
 use super::Outcome;
 use crate::groups::{CoordinatorConfig, Record};
 
-/// The value of a retention or commit time that is not given.
+/// Kafka's "not set" value for a commit timestamp or an expiry timestamp.
 const UNSET: i64 = -1;
 
-/// What is stored for an accepted offset.
+/// What to store for a partition whose offset commit is acknowledged: the client's offset, offset 0, or nothing.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Keep {
     Offset,

@@ -23,7 +23,7 @@ pub(super) const JOIN_GROUP_MEMBER_EPOCH: i32 = 0;
 /// The epoch with which a member leaves.
 pub(super) const LEAVE_GROUP_MEMBER_EPOCH: i32 = -1;
 
-/// A working copy of a share group, together with the records that have been applied to it but not yet written.
+/// A working copy of a share group while one event is handled. `records` holds its changes, for the caller to write.
 #[derive(Debug)]
 pub(super) struct Draft<'a> {
     pub id: Str,

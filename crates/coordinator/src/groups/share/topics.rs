@@ -1,4 +1,4 @@
-//! Which partitions a share group knows, and where it begins to read new ones.
+//! Tracks the partitions for which a share group has state, and sets the start offsets of newly created partitions.
 //!
 //! `share.auto.offset.reset` is for partitions that exist when the group subscribes. All records of a later partition
 //! are newer than the subscription, so the group begins at its first offset (KAFKA-20742). That applies to partitions
@@ -26,14 +26,14 @@ use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 /// The timeout after which a group retries the initialization of its partitions.
 const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Partitions that a share group reads from their first offsets.
+/// Newly created partitions, which a share group reads from the beginning regardless of `share.auto.offset.reset`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewSharePartitions {
     pub group_id: Str,
     pub partitions: Vec<(Uuid, i32)>,
 }
 
-/// The start offset in a topic that is new to the group.
+/// Where a share group starts to read a topic that is new to it: at `share.auto.offset.reset`, or at the beginning.
 #[derive(Clone, Copy, PartialEq)]
 enum StartPosition {
     AsConfigured,

@@ -34,7 +34,7 @@ pub struct State {
 pub struct StoredGroup {
     /// Generation, members and assignments of a classic group.
     pub metadata: Option<GroupMetadataValue>,
-    /// Members and assignments of a consumer group. `None` if the group only stores offsets.
+    /// Members and assignments of a consumer group (KIP-848). `None` if the group has no consumer group records.
     pub consumer: Option<Box<ConsumerGroup>>,
     /// Members and assignments of a share group.
     pub share: Option<Box<ShareGroup>>,

@@ -14,7 +14,8 @@ const GROUP_METADATA_KEY: i16 = 2;
 /// The key version of a retired record, in which the previews in Kafka 3.9 and 4.0 stored a share group's topics. The
 /// metadata hash has replaced that record.
 const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
-/// The newest value version without tagged fields. Kafka writes it for offsets and for groups.
+/// The value version that is written by default for offset commits and classic groups, as in Kafka. It is the newest
+/// version without tagged fields.
 const PLAIN_VALUE: i16 = 3;
 /// The only value version with an expiry time.
 const EXPIRING_OFFSET_VALUE: i16 = 1;
@@ -38,11 +39,11 @@ pub enum Record {
         /// The group's generation and members.
         value: Option<GroupMetadataValue>,
     },
-    /// A part of a consumer group (KIP-848).
+    /// A change to a consumer group's epoch, members or assignments (KIP-848).
     Consumer { group: Str, change: Change },
-    /// A part of a share group (KIP-932).
+    /// A change to a share group's epoch, members, assignments or topics (KIP-932).
     Share { group: Str, change: ShareChange },
-    /// A part of a streams group (KIP-1071).
+    /// A change to a streams group's epoch, topology, members or assignments (KIP-1071).
     Streams { group: Str, change: streams::Change },
 }
 
@@ -53,15 +54,16 @@ pub enum RecordKey {
     Offset(Str, Str, i32),
     /// A classic group.
     Group(Str),
-    /// A part of a consumer group.
+    /// The key of a consumer group record: the group id, and the key within that group.
     Consumer(Str, ChangeKey),
-    /// A part of a share group.
+    /// The key of a share group record: the group id, and the key within that group.
     Share(Str, ShareChangeKey),
-    /// A part of a streams group.
+    /// The key of a streams group record: the group id, and the key within that group.
     Streams(Str, streams::ChangeKey),
 }
 
-/// The part of a group that a response can depend on.
+/// The part of a group that a record changes. A response waits only for uncommitted writes to the parts that it reads,
+/// so a heartbeat does not wait for offset commits.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// The group's generation or epoch, members and assignments.

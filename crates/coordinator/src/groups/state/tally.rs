@@ -65,7 +65,7 @@ impl<K: Ord + Clone> Tally<K> {
         self.0.is_empty()
     }
 
-    /// The keys that occur, in order.
+    /// The distinct keys, in ascending order.
     pub fn keys(&self) -> impl Iterator<Item = &K> {
         self.0.keys()
     }

@@ -76,7 +76,8 @@ struct Assignment<'a> {
     /// For each task, the indexes of the members that have been given it so far, in any role.
     holders: HashMap<TaskId<'a>, Vec<usize>>,
     spread_over: &'a [String],
-    /// One member of each process, grouped by equal values of the tags in `spread_over`.
+    /// Processes grouped by their rack-aware tag values (`spread_over`), so that standby placement scores each
+    /// combination of values only once. A process is represented by the index of one of its members.
     alike: Vec<Vec<usize>>,
 }
 
@@ -215,7 +216,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Returns the index of the best-ranked member that previously held the task in the way that `has` specifies.
+    /// Returns the index of the best-ranked member whose previous copy of the task is of kind `has`, such as a standby.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
@@ -270,7 +271,8 @@ impl<'a> Assignment<'a> {
         holders.all(|holder| self.members[*holder].process_id != self.members[member].process_id)
     }
 
-    /// How many tag values the member's process shares with the processes that have the task.
+    /// Scores a member for rack-aware standby placement: the number of tag values, such as the zone, that it shares
+    /// with the members that already have the task. Lower is better.
     fn likeness(&self, place: &TaskId<'a>, member: usize) -> usize {
         let tag = |member: usize, name: &str| self.members[member].tag(name);
         let is_like =
@@ -290,8 +292,8 @@ impl<'a> Assignment<'a> {
     }
 }
 
-/// Tracks each member's task count against its quota. The quota is `each`, and `with_one_more` further members may take
-/// one extra task.
+/// Per-member task quotas, which keep the assignment balanced. Every member may take `each` tasks. `with_one_more` is
+/// the number of members that may still take one extra task, because the tasks do not divide evenly.
 struct Shares {
     taken: Vec<usize>,
     each: usize,

@@ -23,14 +23,14 @@ use crate::groups::state::streams::{Change, Current, StreamsGroup, Task, Tasks};
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
 const RACK_AWARE_TAGS: &str = "rack.aware.assignment.tags";
 
-/// A working copy of a streams group, together with the records that have been applied to it but not yet written.
+/// A working copy of a streams group while one event is handled. `records` holds its changes, for the caller to write.
 #[derive(Debug)]
 pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, StreamsGroup>,
     pub records: Vec<Record>,
-    /// Whether member states are written in Kafka's numbering. If not, each member keeps the numbering of its last
-    /// record.
+    /// Whether member state codes are written from 1, as in Kafka, instead of from 0, as in earlier Raftsman releases.
+    /// If false, each member keeps the numbering of its last record.
     writes_kafkas_numbers: bool,
 }
 

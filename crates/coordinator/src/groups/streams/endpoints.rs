@@ -58,8 +58,9 @@ fn topics(
     topics
 }
 
-/// Returns a hash of the endpoint information from [`find`], or 0 if there are no endpoints. Members send the last hash
-/// that they received. The hash depends only on the content, so a new coordinator computes the same value.
+/// Returns the endpoint information epoch: a hash of the data behind [`find`], or 0 if there are no endpoints. A member
+/// that sends a different value is sent the endpoints again. Unlike a counter, the hash is the same on a new
+/// coordinator.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

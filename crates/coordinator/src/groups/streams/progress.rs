@@ -1,4 +1,4 @@
-//! What members report about their copies of state, and when a copy has caught up.
+//! Tracks the changelog offsets that members report, to decide when a task's state has caught up enough to take over.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;

@@ -14,7 +14,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The backoff between two attempts to create internal topics.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The in-memory state of a streams group. The next coordinator starts without it.
+/// The state of a streams group that is kept only in memory, and is lost when the coordinator moves.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct SoftState {
     /// The earliest time of the first assignment, so that more members can join (`streams.initial.rebalance.delay.ms`).

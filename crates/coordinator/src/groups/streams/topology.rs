@@ -98,7 +98,7 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
     }
 }
 
-/// The numbers of partitions of all topics, as far as they are known.
+/// Derives the partition counts of a topology's repartition topics from its source topics and copartition groups.
 struct Counts<'a> {
     topology: &'a StreamsGroupTopologyValue,
     image: &'a MetadataImage,
@@ -215,7 +215,7 @@ impl<'a> Counts<'a> {
     }
 }
 
-/// The number of partitions that the application asks for.
+/// The partition count that the topology sets for an internal topic, or `None` if the coordinator must derive it.
 fn fixed(topic: &TopicInfo) -> Option<i32> {
     (topic.partitions > 0).then_some(topic.partitions)
 }

@@ -1,4 +1,4 @@
-//! The list of backups, which all deletions from object storage consult.
+//! Caches the list of backups, which is checked before deletions so that objects that a backup needs are kept.
 
 use std::collections::BTreeMap;
 

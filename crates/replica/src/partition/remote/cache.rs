@@ -22,7 +22,7 @@ pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
 /// A queued download is dropped unless it is requested again within this time.
 const QUEUED_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_WAITING: usize = 20_000;
-/// The minimum size charged for a download, which also limits the number of concurrent downloads.
+/// The minimum cache space that a download reserves. This bounds the number of concurrent small downloads.
 const MIN_LOAD_BYTES: usize = 64 << 10;
 /// The memory overhead of a cache entry.
 const ENTRY_BYTES: usize = 512;
@@ -33,7 +33,7 @@ type Key = (TopicIdPartition, Address);
 
 pub(crate) struct Cache {
     blocks: Mutex<LruPool>,
-    /// Manifests and indexes.
+    /// The pool for manifests and indexes, separate so that data blocks cannot evict them.
     small: Mutex<LruPool>,
     /// Notifies its waiters when a load has ended.
     pub(super) loaded: Notify,
@@ -97,9 +97,8 @@ impl Cache {
         stored.object.as_ref().ok().cloned()
     }
 
-    /// Queues a download unless the object is cached, and returns whether it is cached. A prefetch
-    /// (`ahead`) starts only if downloads and blocks that cannot be evicted would then fill at most
-    /// half of the cache.
+    /// Queues a download unless the object is cached, and returns whether it is cached. A prefetch (`ahead`) is
+    /// dropped if running downloads and protected blocks would then take more than half of the pool.
     ///
     /// # Errors
     /// The object's last download has failed.

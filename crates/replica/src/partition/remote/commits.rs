@@ -14,10 +14,11 @@ use crate::incidents::Incident;
 use crate::partition::{Partition, ReplicaState};
 use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
 
-/// The most changes in one request, so that they fit into one metadata entry.
+/// The maximum number of remote log changes per request, so that they fit into one metadata log entry.
 const MAX_BATCH: usize = 1000;
 
-/// A partition, and whether the change only advances its start. One request per key can be queued.
+/// Identifies a queued request: its partition, and `true` for `AdvanceStart` or `false` for `Replace`. So each
+/// partition has at most one queued request of each kind.
 type Key = (TopicIdPartition, bool);
 
 #[derive(Default)]

@@ -23,7 +23,7 @@ use crate::{FetchError, FetchRead, Isolation};
 
 /// The target size of an uploaded object. The object can be larger by up to one read.
 const PIECE_BYTES: usize = 32 << 20;
-/// How much is read under the replica's lock at a time.
+/// The size of each log read for an upload. It limits how long a read holds the replica's lock.
 const READ_BYTES: usize = 512 << 10;
 
 #[derive(Default)]
@@ -112,8 +112,8 @@ impl Partition {
         }
     }
 
-    /// Records whether the object at `offset` is corrupt: see [`Copier::mark`]. If this fails, the
-    /// next leader has to detect the corruption again.
+    /// Stores in the remote log whether the object at `offset` is corrupt, so that later leaders know: see
+    /// [`Copier::mark`]. If this fails, the next leader has to detect the corruption again.
     pub async fn mark_object(self: &Arc<Self>, offset: Offset, is_corrupt: bool) {
         let mut slot = self.copier.copier.lock().await;
         let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));

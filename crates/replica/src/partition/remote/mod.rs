@@ -32,7 +32,7 @@ use crate::metered_bucket::MeteredBucket;
 use crate::partition::core::Core;
 use crate::{BoxFuture, RemoteConfig};
 
-/// The limit on concurrent object storage requests. Copying and reading each have their own.
+/// The limit on concurrent object storage requests. It applies separately to copying and to reading.
 const MAX_REQUESTS: usize = 64;
 
 /// The object storage state that all replicas of a broker share.
@@ -40,7 +40,8 @@ pub(crate) struct Remote {
     pub config: RemoteConfig,
     pub copying: MeteredBucket,
     pub reading: MeteredBucket,
-    /// The limit on concurrent uploads, each of which holds a piece in memory, and the semaphore that enforces it.
+    /// Limits concurrent uploads, because each one buffers a whole object in memory: the configured limit, and a
+    /// semaphore with that many permits.
     turns: Mutex<(usize, Arc<Semaphore>)>,
     pub cache: Cache,
     pub commits: CommitQueue,
@@ -61,9 +62,10 @@ pub(super) struct RemoteState {
     pub pauses_compaction: bool,
     /// Whether the copier has searched object storage for records that the metadata does not know of.
     has_searched: bool,
-    /// The senders are dropped to wake their tasks when the remote log, the role or the settings change.
+    /// The tasks that wait in `await_remote` for a change of the remote log, the role or the settings. Dropping a
+    /// sender wakes its task.
     waiters: Vec<oneshot::Sender<()>>,
-    /// When a consumer last reached the end of a block.
+    /// When a consumer last read a cached block to its end. The time between blocks determines how much to prefetch.
     block_finished: Option<MonotonicTime>,
 }
 
@@ -249,7 +251,8 @@ impl ReplicaState {
             && (!is_comparable || self.epoch_before(remote.end) == remote.last_epoch)
     }
 
-    /// The epoch in which this replica may change the remote log.
+    /// The leader epoch in which this replica may change the remote log. `None` unless the replica is online, and
+    /// either leads or is restoring its log in order to lead.
     fn copying_epoch(&self) -> Option<LeaderEpoch> {
         let leads = matches!(self.role, Role::Leader(_)) || self.remote.is_restoring;
         (leads && self.availability == Availability::Online).then_some(self.leader_epoch)

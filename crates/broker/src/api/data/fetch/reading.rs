@@ -24,7 +24,8 @@ const STORAGE_ERROR_FROM: i16 = 6;
 const FOLLOWERS_FROM: i16 = 11;
 /// After reading this many bytes, a fetch yields to the other connections of its network thread.
 const YIELD_AFTER_BYTES: usize = 512 << 10;
-/// How often a waiting fetch that holds records checks whether other requests need that memory.
+/// How often a fetch that has some records and is waiting for `fetch.min.bytes` checks the response memory budget. If
+/// the budget is exhausted, the fetch responds early to free its memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
 
 /// The parameters that apply to all partitions of a request.
@@ -38,7 +39,7 @@ pub(super) struct FetchParameters<'a> {
     bytes_min: usize,
     /// When `fetch.max.wait.ms` expires, and the response is sent even without records.
     deadline: Instant,
-    /// Whether the response may leave out partitions, because the request continues a session.
+    /// Whether this is an incremental fetch (KIP-227), whose response may omit partitions.
     is_incremental: bool,
 }
 
@@ -66,7 +67,7 @@ impl<'a> FetchParameters<'a> {
 
 /// The result of reading one partition.
 pub(super) struct PartitionRead {
-    /// The partition, if the broker knows it.
+    /// The resolved partition, or `None` if it does not exist or the client is not authorized to read it.
     pub at: Option<TopicIdPartition>,
     pub result: Result<Fetched, ErrorCode>,
     /// The preferred read replica (KIP-392).
@@ -134,7 +135,8 @@ pub(super) async fn read(
     }
 }
 
-/// Collects the records of one response. Each pass continues where the one before has stopped.
+/// Collects the records for one fetch response. A waiting fetch makes a pass over its partitions after each wakeup, and
+/// adds the new records to those already read.
 struct Reader<'a> {
     ctx: &'a Context,
     params: FetchParameters<'a>,
@@ -239,9 +241,9 @@ impl Reader<'_> {
         let may_read = response.nearest.is_none() && !response.is_full;
         let space = params.max_bytes.saturating_sub(self.pass.bytes + kept);
         let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
-        // A batch larger than every limit still has to be sent, or the consumer would be stuck
-        // (KIP-74). In earlier versions this applies to each partition, because those consumers
-        // do not rotate their partitions.
+        // The response's first batch is sent even if it exceeds the size limits, or the consumer would be stuck
+        // (KIP-74). Before version 3, so is each partition's first batch, because those consumers do not rotate their
+        // partitions.
         let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };

@@ -17,7 +17,8 @@ use rand::Rng;
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::{acls, alter_client_quotas};
 
-/// The ID of a copied ACL starts with this many bytes of its link's ID. A link deletes only such ACLs.
+/// The length of the ID prefix that marks an ACL as copied by a link: the ACL's ID starts with the same bytes as the
+/// link's ID. A link deletes only the ACLs that have its prefix.
 const OWNER_BYTES: usize = 8;
 
 /// The topics that a link has made writable, and the principals that use them. Those applications now run in this

@@ -17,7 +17,7 @@ pub(super) fn invalid(message: impl Into<String>) -> RequestError {
     rejection(ErrorCode::InvalidRequest, message)
 }
 
-/// A change of one link while it is being decided: the draft records and the response.
+/// Collects the metadata records and the response while the controller handles one AlterLink request.
 pub(super) struct LinkChange<'a> {
     pub call: &'a Call<'a>,
     pub draft: Draft,

@@ -1,5 +1,6 @@
-//! Stores which source topics have grown since the link stopped copying them. The growth is then still
-//! reported after the loss of the source topic, the source cluster or the link coordinator.
+//! Records the source topics that received more records after the link stopped copying them. The list is kept in the
+//! metadata, so that the operator is still warned if the source topic, the source cluster or the link coordinator is
+//! lost.
 
 use raftsman_metadata::features;
 use raftsman_protocol::messages::alter_link::GrownTopic;
@@ -11,7 +12,8 @@ use super::change::LinkChange;
 const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {
-    /// Adds the reported topics, and removes those that this link copies again.
+    /// Updates the link's list of source topics that grew after copying stopped: adds `reported`, and removes the
+    /// topics that the link is copying again.
     pub fn update_growth(&mut self, reported: &[GrownTopic]) {
         let image = self.draft.image();
         if !features::has_link_accounts(image) || (reported.is_empty() && self.link.grown_topics.is_empty()) {

@@ -1,4 +1,5 @@
-//! Stores which groups have moved to this cluster, for the next link coordinator.
+//! Records in the metadata which consumer groups have moved from the source cluster to this one, so that this
+//! information survives a change of the link coordinator.
 
 use raftsman_metadata::{MovedOffset, features};
 use raftsman_protocol::messages::alter_link::LinkSync;

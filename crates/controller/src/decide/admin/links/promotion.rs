@@ -1,4 +1,5 @@
-//! Keeps a promotion all or nothing: its topics become writable together, and are cancelled together.
+//! Makes the promotion of several mirror topics atomic: either all of them become writable, or none does. Cancelling
+//! the promotion of one topic cancels it for all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,7 +63,8 @@ impl<'a> LinkChange<'a> {
         topics
     }
 
-    /// Returns the ID for a promotion of the chosen topics. Promotions that overlap become one.
+    /// Returns the promotion ID that groups the chosen topics, so that they become writable together. Running
+    /// promotions that include any of these topics are merged under this ID.
     pub fn join_promotions(&mut self, chosen: &Chosen<'_>) -> i64 {
         if !features::has_link_accounts(self.draft.image()) {
             return 0;

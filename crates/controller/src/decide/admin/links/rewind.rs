@@ -45,7 +45,8 @@ impl LinkChange<'_> {
             is_changed |= self.rewind_topic(source, is_forced, rng)?;
             self.draft.may_split();
         }
-        // End a failover drill even if no topic needed a rewind, unless the source mirrors this cluster.
+        // Rewinding a whole link after a failover makes the link follow the source again, even if no topic needed a
+        // rewind. The exception is a source that now mirrors topics of this cluster.
         let image = self.draft.image();
         let is_followed = |it: &SourceTopic| image.topic_ids.get(&*it.name) == Some(&TopicId(it.follows));
         let ends_drill = self.link.state == LinkState::FailedOver

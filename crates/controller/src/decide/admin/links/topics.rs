@@ -68,9 +68,11 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    /// Returns the entry for this link's mirror of `source`, if the mirror was made writable and then deleted. If the
-    /// source topic has been recreated since, returns `None` so that the new topic is copied, unless that would hide
-    /// that records of the old topic are missing.
+    /// Checks whether a user deleted this link's mirror of `source` after it became writable, in which case the link
+    /// must not recreate it automatically. Returns the record of that deletion.
+    ///
+    /// A recreated source topic counts as a new topic and yields `None`, unless the old one had records that were never
+    /// copied. Copying the new topic would clear the warning about those records.
     pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
         let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
         let has_grown = self.link.grown_topics.contains_key(&*source.name);
@@ -183,7 +185,8 @@ impl LinkChange<'_> {
         Ok(())
     }
 
-    /// The source's settings, together with the local settings of an existing topic.
+    /// Returns the settings that a mirror topic should have: the source's values for the settings that links copy, and
+    /// the existing local values for all others.
     fn settings(&self, source: &SourceTopic) -> Result<Settings, RequestError> {
         let image = self.draft.image();
         let stored = image.configs.get(&ConfigResource::topic(&*source.name));

@@ -29,7 +29,8 @@ pub(super) struct Candidate<'a> {
     pub topics: Rc<BTreeSet<Uuid>>,
     /// The member's part of the last target assignment.
     pub target: Option<&'a Partitions>,
-    /// How long it takes until the member learns of its new target.
+    /// The expected time until the member's next heartbeat, at which it learns of a new assignment. The uniform
+    /// assignor prefers to move partitions between members that learn of it soon.
     pub reached_in: Duration,
 }
 

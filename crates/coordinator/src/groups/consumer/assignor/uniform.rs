@@ -55,7 +55,7 @@ impl<'a> Distribution<'a> {
     }
 
     /// Assigns partitions when all members subscribe to the same topics. Each member gets an equal share, and any
-    /// remainder goes to the members that already have the most partitions. Where there is a choice, partitions move
+    /// remainder goes first to members that already have more than that share. Where there is a choice, partitions move
     /// between the members whose next heartbeats come first.
     fn assign_homogeneous(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();

@@ -7,7 +7,7 @@ use super::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState};
 use crate::groups::state::members::StoredMember;
 use crate::groups::state::tally::{Delta, Tally};
 
-/// Totals over the members of a consumer group.
+/// Running counts over a consumer group's members, so that a heartbeat need not iterate over all members.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
     /// The number of subscribers of each topic name. `patterns` counts the same for each regular expression.

@@ -28,7 +28,8 @@ pub enum Role {
     Warmup,
 }
 
-/// A task in one role: partition `partition` of all topics that a subtopology reads.
+/// A Kafka Streams task together with its role: active, standby or warm-up. The task processes one partition index
+/// across all input topics of its subtopology.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Task {
     pub role: Role,

@@ -7,7 +7,7 @@ use crate::groups::state::consumer::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use crate::groups::state::members::StoredMember;
 use crate::groups::state::tally::{Delta, Tally};
 
-/// Totals over the members of a streams group.
+/// Running counts over a streams group's members, so that a heartbeat need not iterate over all members.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
     /// The number of members whose target assignment is not empty. `warmups` counts the warm-up tasks in all targets.
@@ -15,7 +15,8 @@ pub struct Totals {
     pub warmups: usize,
     /// The number of members in each epoch, counting only members that are stable or have left temporarily.
     pub settled: Tally<i32>,
-    /// The number of members with an endpoint. The next field is the sum of their [`endpoint_digest`] values.
+    /// The number of members with an interactive query endpoint. `endpoint_digests` is the sum of their
+    /// [`endpoint_digest`] hashes, which shows when members must be sent new endpoint information.
     pub endpoints: usize,
     pub endpoint_digests: usize,
     /// The active tasks that members have, or are revoking.
