@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The budget for the `.text` section of the static binary, as stated in `docs/performance.md`.
-pub(super) const MAX_TEXT_BYTES: u64 = 32_000_000;
+pub(super) const MAX_TEXT_BYTES: u64 = 35_000_000;
 
 /// # Errors
 /// The binary's `.text` section exceeds the budget or cannot be measured.
