@@ -236,7 +236,8 @@ impl Quorum {
             return;
         }
         let names: Vec<String> = removed.iter().map(|id| format!("node {} (member {id})", voters[id])).collect();
-        tracing::info!("{} is no longer a voter: it is not in controller.quorum.voters", names.join(", "));
+        let reason = if retain { "it is not in controller.quorum.voters" } else { "another voter has its node.id" };
+        tracing::info!("{} is no longer a voter: {reason}", names.join(", "));
         let next = voters.into_keys().filter(|id| !removed.contains(id)).collect();
         self.change(ChangeMembers::ReplaceAllVoters(next), retain).await;
     }
