@@ -28,8 +28,9 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
 /// just stopped and this one takes over hundreds of partitions.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Waits until the published metadata includes the given topics and partitions, if this broker has already received
-/// them. Otherwise a client that has just created them through another broker would not find them.
+/// If this broker has received metadata that creates, deletes or adds partitions to one of `topics`, waits up to
+/// `TOPICS_TIMEOUT` until request handlers can see it. Without this wait, a client might not find a topic that it has
+/// just created through another broker.
 pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option<Str>, TopicId)]) {
     let seen = ctx.state.metadata().load();
     let received = ctx.state.metadata().received();

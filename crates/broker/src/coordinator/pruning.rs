@@ -36,8 +36,9 @@ pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
     }
 }
 
-/// Runs one pruning round: deletes the records that the previous round made obsolete, then rewrites the states where
-/// needed. Returns what the next round may delete.
+/// Runs one pruning round. Deletes the records that the previous round made obsolete. Then, in each shard whose log is
+/// mostly obsolete, writes a new snapshot of every share-partition. Returns those shards, each with the offset below
+/// which the next round may delete.
 pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> Obsolete {
     let mut next = Obsolete::new();
     let config = runtime.image().topic_config(SHARE_STATE_TOPIC, None, &StaticSettings::default());

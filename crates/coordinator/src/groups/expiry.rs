@@ -73,9 +73,10 @@ impl Groups {
     }
 }
 
-/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store that
-/// time. Kafka's records have no field for it, so the timestamp of the target assignment is used. When the last member
-/// leaves, the new epoch has no target assignment, and the first expiry pass to find the group writes one.
+/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store it.
+/// Kafka's records have no field for this time, so the target assignment's timestamp holds it. After the last member
+/// leaves, the group epoch is ahead of the assignment epoch. The first expiry pass that sees this advances the
+/// assignment epoch, with `now` as the timestamp.
 fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
     if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {
         let mut draft = consumer::Draft::of(group_id, Some(group));

@@ -226,8 +226,9 @@ impl MetadataImage {
     }
 
     /// Like [`MetadataImage::topic_config`], but never fails, because a replica has to keep working with any stored
-    /// value. If a setting is invalid, the returned config disables deletion and compaction and keeps the valid
-    /// settings. The second value is the error that the operator has to correct.
+    /// value. Where `topic_config` would fail, the returned config disables deletion and compaction and keeps the valid
+    /// settings. The second value is the error that the operator has to correct. An inherited retention time of 0 and
+    /// conflicting retention units are such errors too, but leave the cleanup policy unchanged.
     pub fn topic_config_or_keep(
         &self,
         topic: &str,

@@ -141,8 +141,8 @@ impl Partition {
         largest.found().map_or_else(|| Ok((self.state.lock(), None)), |timestamp| self.look_up(timestamp, query))
     }
 
-    /// Finds the first record with this timestamp or a later one. `MAX_TIMESTAMP` stands for the log's
-    /// largest known timestamp. Returns the record with the locked state.
+    /// Finds the first record whose timestamp is at least `timestamp`. `MAX_TIMESTAMP` stands for the log's largest
+    /// known timestamp. Returns the lock guard of the replica's state, and the record if there is one.
     fn look_up(
         &self,
         timestamp: i64,

@@ -83,7 +83,8 @@ async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, Stri
     drop(image);
     let Some(mut link) = ctx.state.links.checked(name).await else { return Ok(Vec::new()) };
     let unchecked = link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name());
-    // An unreachable source does not block the deletion: all topics are writable, so it may have been shut down.
+    // An unreachable source cluster does not block the deletion. The link has no read-only mirror topics left, so the
+    // operator may already have shut the source down.
     if link.notes.iter().any(|it| it.kind == NoteKind::Unchecked.name() && it.subject.is_empty()) {
         link.sync_error = None;
         link.notes.retain(|it| it.kind != NoteKind::Unchecked.name());
