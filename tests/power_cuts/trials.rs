@@ -60,13 +60,19 @@ fn one_node_loses_nothing_though_its_acks_were_not_flushed() {
 }
 
 /// Checks the trials themselves: without flushes, a power cut of all nodes must lose acknowledged
-/// records.
+/// records. A single cut may lose none, because a background flush on any node can save them.
 #[test]
 #[ignore = "needs root"]
 fn all_nodes_lose_acks_that_were_not_flushed() {
     require(&[Need::Root]);
-    let findings = trials("written", 3, |_| vec![0, 1, 2]);
-    assert!(findings.lost > 0, "{} power cuts lost nothing that was never flushed", findings.trials);
+    const MAX_TRIALS: usize = 30;
+    let mut machines = Machines::start("written");
+    let mut findings = Findings::default();
+    while findings.lost == 0 {
+        let number = findings.trials;
+        assert!(number < MAX_TRIALS, "{number} power cuts lost nothing that was never flushed");
+        trial(&mut machines, number, &[0, 1, 2], &mut StdRng::seed_from_u64(number as u64), &mut findings);
+    }
 }
 
 /// Runs trials. `choose` returns the nodes whose power is cut.
