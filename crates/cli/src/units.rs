@@ -1,5 +1,7 @@
 //! Rates, sizes and durations on the command line.
 
+pub use raftsman_types::{size, span};
+
 /// Reads `50000000`, `50MB`, `50 MiB/s` and the like as bytes per second.
 pub fn rate(text: &str) -> Result<i64, String> {
     const UNITS: [(&str, f64); 10] = [
@@ -24,31 +26,6 @@ pub fn rate(text: &str) -> Result<i64, String> {
         .filter(|bytes| (1.0..1e15).contains(bytes))
         .map(|bytes| bytes as i64)
         .ok_or_else(|| "expected bytes per second, like 50000000 or 50MB".to_owned())
-}
-
-/// Formats a duration in whole seconds, minutes or hours.
-pub fn span(ms: i64) -> String {
-    match ms.max(0) / 1000 {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ ..7200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h", seconds / 3600),
-    }
-}
-
-/// Bytes with three digits and a unit.
-pub fn size(bytes: u64) -> String {
-    const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
-    if bytes < 1_000 {
-        return format!("{bytes} B");
-    }
-    let mut value = bytes as f64 / 1e3;
-    let mut unit = 0;
-    // 999.95 would be shown as 1000.0.
-    while value >= 999.95 && unit + 1 < UNITS.len() {
-        value /= 1e3;
-        unit += 1;
-    }
-    format!("{value:.1} {}", UNITS[unit])
 }
 
 #[cfg(test)]

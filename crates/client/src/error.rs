@@ -1,6 +1,8 @@
+use std::collections::BTreeMap;
+
 use raftsman_protocol::{DecodeError, EncodeError};
 use raftsman_records::BatchError;
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, TopicPartition, listed};
 
 /// Why a call failed.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -124,4 +126,10 @@ impl ClientError {
             _ => false,
         }
     }
+}
+
+/// The first ten partitions, and the error of the first. `None` if there are none.
+pub fn describe_unserved(unserved: &BTreeMap<TopicPartition, ClientError>) -> Option<String> {
+    let error = unserved.values().next()?;
+    Some(format!("{} ({error})", listed(unserved.keys(), 10)))
 }

@@ -9,6 +9,7 @@
 //! administrative calls on [`Client`].
 
 mod admin;
+pub mod any_group;
 mod assignor;
 mod client;
 mod connection;
@@ -38,14 +39,14 @@ pub use admin::{
     ProducerDescription, QuorumDescription, QuorumEndpoint, QuorumReplica, QuotaEntity, QuotaFilter, ReadRecords,
     ReadRequest, Reassignment, RegisteredBroker, ReplicaSize, ResourceKind, ScramDescription, ShareGroupDescription,
     ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks, TransactionDescription,
-    TransactionFilter, TransactionListing, UserScram,
+    TransactionFilter, TransactionListing, UserScram, WaitingRecords,
 };
 pub use admin::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
 pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerOptions, Fetcher, OffsetReset, StartAt};
-pub use error::ClientError;
+pub use error::{ClientError, describe_unserved};
 pub use group::{GroupConsumer, GroupOptions, GroupProtocol, Membership};
 pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
@@ -53,7 +54,7 @@ pub use history::{
 };
 pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
-pub use partitioner::{Partitioner, partition_for_key};
+pub use partitioner::{KeyHash, Partitioner, partition_for_key};
 pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
 pub use raftsman_net::{ClientTls, SaslCredentials, Security, TlsSettings};
 pub use raftsman_protocol::messages::create_acls::AclCreation;

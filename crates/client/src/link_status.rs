@@ -6,7 +6,7 @@ use std::time::Duration;
 pub use raftsman_protocol::messages::describe_links::{
     DescribedLink, DescribedMirror, DescribedMirrorPartition, LinkNote,
 };
-use raftsman_types::listed;
+use raftsman_types::{listed, span};
 
 /// A source that has been silent for this long is unavailable, even if no request has failed yet.
 const SILENCE_MS: i64 = 30_000;
@@ -187,6 +187,28 @@ pub fn is_general(kind: &str) -> bool {
 /// A note about the whole link has an empty subject.
 pub fn note_text(subject: &str, message: &str) -> String {
     if subject.is_empty() { message.to_owned() } else { format!("{subject}: {message}") }
+}
+
+/// The first line of `link describe`, which `health` also prints.
+pub fn headline(link: &DescribedLink) -> String {
+    let [state, lag, age] = status(&Summary::of_link(link), &link.state);
+    format!("Link: {}\tStatus: {state}\tLag: {lag}\tLast response: {age}", link.name)
+}
+
+/// The state, the lag and the age of the last response.
+pub fn status(summary: &Summary, stored_state: &str) -> [String; 3] {
+    let lag = if summary.read_only == 0 && !summary.is_incomplete { "-".to_owned() } else { number(summary.lag) };
+    let is_age_unknown = summary.read_only > 0 && summary.last_response_age_ms.is_none();
+    let age = if is_age_unknown { number(None) } else { age(summary.last_response_age_ms) };
+    [summary.state(stored_state).to_owned(), lag, age]
+}
+
+pub fn number(value: Option<i64>) -> String {
+    value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
+}
+
+pub fn age(ms: Option<i64>) -> String {
+    ms.map_or_else(|| "-".to_owned(), |ms| format!("{} ago", span(ms)))
 }
 
 #[cfg(test)]

@@ -4,17 +4,16 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::Client;
 use raftsman_client::link_status::{
-    DescribedLink, Summary, is_checked_within, is_general, is_writable, known, messages, note_text, notes, problems,
-    totals,
+    DescribedLink, Summary, age, is_checked_within, is_general, is_writable, known, messages, note_text, notes,
+    problems, totals,
 };
+pub(super) use raftsman_client::link_status::{headline, number, status};
 use raftsman_protocol::messages::alter_link::AlterLinkResponse;
 use raftsman_protocol::messages::describe_links::DescribeLinksRequest;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
 use raftsman_types::listed;
-
-use crate::units::span;
 
 pub(super) const DRY_RUN: &str = "Nothing was changed (--dry-run).";
 const NO_LINKS: &str = "There are no links. `raftsman link create` adds one.";
@@ -109,12 +108,6 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The first line of `describe`, which `health` also prints.
-pub fn headline(link: &DescribedLink) -> String {
-    let [state, lag, age] = status(&Summary::of_link(link), &link.state);
-    format!("Link: {}\tStatus: {state}\tLag: {lag}\tLast response: {age}", link.name)
-}
-
 fn print_options(link: &DescribedLink) {
     let [topics, groups] =
         [&*link.topic_pattern, &*link.group_pattern].map(|text| if text.is_empty() { ".*" } else { text });
@@ -186,22 +179,6 @@ pub(super) fn print_changes(response: &AlterLinkResponse) {
         let level = if matches!(&*same[0].kind, "replicas" | "credentials") { "Warning" } else { "Note" };
         say!("{level}: {}", note_text(&subjects, &same[0].message));
     }
-}
-
-/// The state, the lag and the age of the last response.
-pub(super) fn status(summary: &Summary, stored_state: &str) -> [String; 3] {
-    let lag = if summary.read_only == 0 && !summary.is_incomplete { "-".to_owned() } else { number(summary.lag) };
-    let is_age_unknown = summary.read_only > 0 && summary.last_response_age_ms.is_none();
-    let age = if is_age_unknown { number(None) } else { age(summary.last_response_age_ms) };
-    [summary.state(stored_state).to_owned(), lag, age]
-}
-
-pub(super) fn number(value: Option<i64>) -> String {
-    value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
-}
-
-fn age(ms: Option<i64>) -> String {
-    ms.map_or_else(|| "-".to_owned(), |ms| format!("{} ago", span(ms)))
 }
 
 pub(super) fn table(titles: &[&'static str]) -> Table {

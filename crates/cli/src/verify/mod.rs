@@ -16,8 +16,8 @@ use std::time::Duration;
 use clap::Args;
 use futures::future::join_all;
 use raftsman_client::{Client, Metadata};
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::ConnectionArguments;
 use raftsman_tools::output::{count, say};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
@@ -25,7 +25,6 @@ use broker::Round;
 use progress::Progress;
 use replica::ReplicaCheck;
 use report::Report;
-pub use report::with_flags;
 
 #[derive(Debug, Args)]
 #[command(
@@ -33,7 +32,7 @@ pub use report::with_flags;
 )]
 pub struct Arguments {
     #[command(flatten)]
-    connection: ConnectionArguments,
+    target: ClusterArguments,
     /// Verify only these topics, instead of the whole cluster.
     #[arg(long, value_name = "TOPIC", value_delimiter = ',')]
     topic: Vec<String>,
@@ -46,7 +45,7 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
-    let connection = &arguments.connection;
+    let connection = arguments.target.resolve()?.connection;
     let flags = crate::health::connection_flags(connection.bootstrap_server()?, connection.command_config.as_deref());
     let report = connection.run("raftsman-verify", async |client| verify(&client, arguments, &flags).await)?;
     report.notes.iter().chain(&report.problems).for_each(|line| say!("{line}"));

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_health::with_flags;
 use raftsman_tools::output::count;
 use raftsman_types::listed;
 
@@ -68,11 +69,6 @@ impl Report {
         self.notes
             .push(format!("Checked: {complete} of {} of {partitions}, {bytes}", count(replicas.len(), "replica")));
     }
-}
-
-/// Completes a broker's message that ends with a command.
-pub fn with_flags(message: &str, connection_flags: &str) -> String {
-    if message.contains("raftsman ") { format!("{message} {connection_flags}") } else { message.to_owned() }
 }
 
 fn describe(replica: &ReplicaCheck, Difference { offsets, groups }: &Difference) -> String {

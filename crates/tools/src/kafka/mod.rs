@@ -27,11 +27,12 @@ pub use partitions::partitions_of;
 pub use plan_file::read_plan;
 pub use properties::{Properties, class_name, read_values};
 pub use raftsman_client::Offsets;
-pub use servers::servers;
+pub use raftsman_client::describe_unserved;
+pub use servers::{SERVERS_VARIABLE, servers, servers_in, servers_or_variable, variable};
 pub use table::{Table, TableStyle};
 pub use time::parse_datetime;
 pub use topic_filter::{TopicFilter, chosen};
-pub use unreachable::{check_served, describe_unserved, report_unreachable, report_unserved, unreachable};
+pub use unreachable::{check_served, report_unreachable, report_unserved, unreachable};
 pub use zookeeper::broker_for_zookeeper;
 
 use std::future::Future;

@@ -1,11 +1,11 @@
 //! Tells the user why a tool gets no responses or records.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientError};
+use raftsman_client::{Client, describe_unserved};
 use raftsman_net::runtime::boxed;
-use raftsman_types::{TopicPartition, listed};
+use raftsman_types::TopicPartition;
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -74,10 +74,4 @@ pub async fn check_served(client: &Client, partitions: Vec<TopicPartition>) -> R
         Some(line) => Err(Failure::Message(format!("records may be missing: no leader serves {line}"))),
         None => Ok(()),
     }
-}
-
-/// The first ten partitions, and the error of the first. `None` if there are none.
-pub fn describe_unserved(unserved: &BTreeMap<TopicPartition, ClientError>) -> Option<String> {
-    let error = unserved.values().next()?;
-    Some(format!("{} ({error})", listed(unserved.keys(), 10)))
 }

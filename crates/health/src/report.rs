@@ -1,10 +1,10 @@
-use raftsman_client::{ClusterDescription, Metadata};
+use raftsman_client::{ClusterDescription, Metadata, describe_unserved};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
-use raftsman_tools::kafka::describe_unserved;
 use raftsman_types::listed;
 
 use super::deletion::Deletion;
 use super::directories::Directories;
+use super::findings::Severity;
 use super::integrity::Integrity;
 use super::leaders::Leaders;
 use super::links::Links;
@@ -17,6 +17,7 @@ pub struct Report {
     pub partitions: usize,
     pub leaderless: Vec<String>,
     pub under_replicated: Vec<String>,
+    pub below_min_in_sync: Vec<String>,
     pub fenced: Vec<i32>,
     /// A line for each demoted broker.
     pub demotions: Vec<String>,
@@ -46,6 +47,7 @@ impl Report {
             partitions: all.len(),
             leaderless: all.iter().filter(|(_, p)| p.leader.is_none()).map(named).collect(),
             under_replicated: all.iter().filter(|(_, p)| p.isr.len() < p.replicas.len()).map(named).collect(),
+            below_min_in_sync: Vec::new(),
             fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
             demotions: super::demotions::lines(cluster, topics),
             directories: Directories::default(),
@@ -63,22 +65,12 @@ impl Report {
     }
 
     pub fn is_well(&self) -> bool {
-        let Directories { failed, full, .. } = &self.directories;
-        let amiss = [&self.leaderless, &self.under_replicated, failed, full, &self.nodes.problems];
-        self.has_controller
-            && (!self.is_strict || (self.hidden().is_empty() && self.nodes.shared_loopback.is_empty()))
-            && amiss.iter().all(|list| list.is_empty())
-            && self.fenced.is_empty()
-            && self.demotions.is_empty()
-            && self.deletion.problems.is_empty()
-            && self.integrity.problems.is_empty()
-            && self.links.errors.is_empty()
-            && self.leaders.unserved.is_empty()
-            && self.quorum.as_ref().is_none_or(Quorum::is_well)
+        let is_complete = self.hidden().is_empty() && self.nodes.shared_loopback.is_empty();
+        (is_complete || !self.is_strict) && self.findings().iter().all(|finding| finding.severity < Severity::Problem)
     }
 
     /// A line for each part of the cluster that the user may not describe, or the server cannot.
-    fn hidden(&self) -> Vec<String> {
+    pub(crate) fn hidden(&self) -> Vec<String> {
         let topics = &self.directories.denied_topics;
         let topics = (!topics.is_empty()).then(|| format!("these topics: {}", listed(topics, 10)));
         let is_denied = matches!(self.quorum, Some(Quorum::Denied(_)));
@@ -93,12 +85,20 @@ impl Report {
     }
 
     /// How many more nodes may fail, whichever they are, without an outage.
-    fn survival(&self, quorum: &Quorum) -> String {
+    pub fn spare_nodes(&self) -> Option<usize> {
+        let voters = self.quorum.as_ref()?.spare_voters();
+        let brokers = self.spare_brokers();
+        if [voters, brokers].contains(&Some(0)) { Some(0) } else { voters.min(brokers) }
+    }
+
+    fn spare_brokers(&self) -> Option<usize> {
         let is_serving = self.leaderless.is_empty() && self.leaders.unserved.is_empty();
-        let (voters, brokers) = (quorum.spare_voters(), if is_serving { self.spare_replicas } else { Some(0) });
-        let both = if [voters, brokers].contains(&Some(0)) { Some(0) } else { voters.min(brokers) };
-        let [both, voters, brokers] =
-            [both, voters, brokers].map(|n| n.map_or("unknown".to_owned(), |n| n.to_string()));
+        if is_serving { self.spare_replicas } else { Some(0) }
+    }
+
+    fn survival(&self, quorum: &Quorum) -> String {
+        let [both, voters, brokers] = [self.spare_nodes(), quorum.spare_voters(), self.spare_brokers()]
+            .map(|n| n.map_or("unknown".to_owned(), |n| n.to_string()));
         format!("Failures it survives: {both}\tOf voters: {voters}\tOf brokers: {brokers}")
     }
 
@@ -121,6 +121,7 @@ impl Report {
             ("Failed directories", &self.directories.failed),
             ("Full directories", &self.directories.full),
             ("Under-replicated", &self.under_replicated),
+            ("Below min.insync.replicas", &self.below_min_in_sync),
             ("Without leader", &self.leaderless),
         ] {
             if !named.is_empty() {
@@ -175,7 +176,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    fn cluster(fenced: bool, controller: Option<i32>) -> ClusterDescription {
+    pub fn cluster(fenced: bool, controller: Option<i32>) -> ClusterDescription {
         let broker = |node_id, is_fenced| NodeDescription {
             node_id,
             host: "h".to_owned(),

@@ -12,6 +12,8 @@ use tokio::time::timeout;
 
 use super::quorum::Quorum;
 
+pub const CLIENT_ID: &str = "raftsman-health";
+
 /// The report's lines about addresses and listeners.
 #[derive(Debug, Default)]
 pub struct Nodes {
@@ -124,6 +126,8 @@ fn explicit_entries(listeners: &str) -> impl Iterator<Item = Endpoint> {
 
 /// `None` if the node does not respond, or has not joined a cluster.
 async fn cluster_id(address: &str, options: ClientOptions) -> Option<String> {
+    // The console's client ID has a secret, and the node may belong to another cluster.
+    let options = ClientOptions { client_id: CLIENT_ID.to_owned(), ..options };
     let metadata = timeout(options.request_timeout, Client::connect(address, options)).await.ok()?.ok()?.metadata();
     metadata.cluster_id.clone().filter(|_| !metadata.brokers.is_empty())
 }

@@ -1,11 +1,9 @@
 use std::time::Duration;
 
-use raftsman_client::link_status::{DescribedLink, is_checked, problems};
+use raftsman_client::link_status::{DescribedLink, headline, is_checked, problems};
 use raftsman_client::{Client, ClientError};
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
-
-use crate::link::describe::headline;
 
 const ERRORS_PER_LINK: usize = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

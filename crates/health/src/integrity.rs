@@ -6,12 +6,10 @@ use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, NodeDescription};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse, DescribedCorruption};
-use raftsman_types::{ErrorCode, listed_of};
+use raftsman_types::{ErrorCode, listed_of, size, span};
 use tokio::time::{Instant, timeout_at};
 
 use super::nodes::is_reachable;
-use crate::units::{size, span};
-use crate::verify::with_flags;
 
 const RANGES_PER_NODE: usize = 10;
 const PATHS_PER_NODE: usize = 3;
@@ -42,19 +40,8 @@ pub async fn ask(
     deadline: Instant,
     flags: &str,
 ) -> Integrity {
-    let ask_broker = async |broker: &NodeDescription| {
-        let is_reachable = is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await;
-        let id = broker.node_id;
-        match if is_reachable {
-            describe(client, Some(id), deadline).await
-        } else {
-            describe(server, None, deadline).await
-        } {
-            Response::Described(other) if !is_reachable && other.node_id != id => (id, Response::Unreachable),
-            response => (id, response),
-        }
-    };
-    let responses = join_all(cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(ask_broker)).await;
+    let brokers = Vec::from_iter(cluster.brokers.iter().filter(|broker| !broker.is_fenced));
+    let responses = join_all(brokers.into_iter().map(|broker| ask_broker(server, client, broker, deadline))).await;
     if responses.iter().any(|(_, response)| matches!(response, Response::OldRelease))
         && let Ok(Ok(described)) = timeout_at(deadline, server.describe_features()).await
         && !described.features.contains_key(RAFTSMAN_METADATA_VERSION)
@@ -63,6 +50,16 @@ pub async fn ask(
         return Integrity::default();
     }
     Integrity::of(&responses.into_iter().collect(), flags)
+}
+
+async fn ask_broker(server: &Client, client: &Client, broker: &NodeDescription, deadline: Instant) -> (i32, Response) {
+    let is_reachable = is_reachable(client, &broker.host, broker.port.try_into().unwrap_or(0)).await;
+    let id = broker.node_id;
+    match if is_reachable { describe(client, Some(id), deadline).await } else { describe(server, None, deadline).await }
+    {
+        Response::Described(other) if !is_reachable && other.node_id != id => (id, Response::Unreachable),
+        response => (id, response),
+    }
 }
 
 async fn describe(client: &Client, node_id: Option<i32>, deadline: Instant) -> Response {
@@ -135,6 +132,11 @@ fn describe_range(node_id: i32, range: &DescribedCorruption, connection_flags: &
     let offsets =
         if start_offset < end_offset { format!(", offsets {start_offset}-{}", end_offset - 1) } else { String::new() };
     format!("{label}: {topic}-{partition} on node {node_id}{offsets}: {}", with_flags(&range.message, connection_flags))
+}
+
+/// Completes a broker's message that ends with a command.
+pub fn with_flags(message: &str, connection_flags: &str) -> String {
+    if message.contains("raftsman ") { format!("{message} {connection_flags}") } else { message.to_owned() }
 }
 
 #[cfg(test)]

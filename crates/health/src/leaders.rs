@@ -28,6 +28,7 @@ pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Lea
     let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
         topic.partitions.iter().filter(can_ask).map(|p| TopicPartition { topic: name.clone(), partition: p.index })
     });
+    let partitions = Vec::from_iter(partitions);
     Leaders {
         unserved: client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await,
         unreachable: unreachable.iter().map(|b| format!("node {} at {}:{}", b.node_id, b.host, b.port)).collect(),
@@ -49,6 +50,17 @@ pub fn least_spare(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) 
         spare = spares.fold(spare, usize::min);
     }
     Some(spare)
+}
+
+/// Under-replicated partitions that have a leader, but reject records with `acks=all`.
+pub fn below_min_in_sync(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) -> Vec<String> {
+    let mut below = Vec::new();
+    for (name, topic) in &metadata.topics {
+        let Some(least) = min_in_sync.get(&**name).and_then(|least| least.parse().ok()) else { continue };
+        let is_below = |p: &&PartitionMetadata| p.leader.is_some() && p.isr.len() < p.replicas.len().min(least);
+        below.extend(topic.partitions.iter().filter(is_below).map(|p| format!("{name}-{}", p.index)));
+    }
+    below
 }
 
 #[cfg(test)]
