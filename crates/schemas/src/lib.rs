@@ -11,6 +11,7 @@ mod ordered;
 pub mod protobuf;
 pub mod readable;
 pub mod registry;
+mod sample;
 mod schema;
 
 pub use format::{

@@ -150,6 +150,12 @@ impl Schema {
         }
     }
 
+    /// An example for [`encode_readable`](Self::encode_readable), or `None` if the schema has no small value.
+    /// An example for JSON Schema can violate keywords such as `pattern` and `not`.
+    pub fn sample(&self) -> Option<String> {
+        in_dialect!(self, it => it.sample()).map(|json| json.to_string())
+    }
+
     /// The reverse of [`decode_readable`](Self::decode_readable).
     pub fn encode_readable(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
         match self {

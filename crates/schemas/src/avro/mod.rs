@@ -13,6 +13,7 @@ mod model;
 mod parse;
 mod print;
 mod read;
+mod sample;
 mod text;
 mod write;
 

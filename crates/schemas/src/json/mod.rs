@@ -10,6 +10,7 @@ mod decimal;
 mod model;
 mod parse;
 mod pattern;
+mod sample;
 mod validator;
 
 use std::collections::BTreeSet;

@@ -15,6 +15,7 @@ mod logical;
 mod names;
 mod options;
 mod print;
+mod sample;
 mod scan;
 mod source;
 mod types;

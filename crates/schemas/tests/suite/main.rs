@@ -3,3 +3,4 @@ mod json;
 mod protobuf;
 mod readable;
 mod registry;
+mod sample;
