@@ -35,6 +35,16 @@ pub enum Adjustment {
     },
 }
 
+impl std::fmt::Display for Adjustment {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Adjustment::NoRecord => f.write_str("no record is that recent"),
+            Adjustment::BeforeStart { wanted } => write!(f, "{wanted} is before the start"),
+            Adjustment::AfterEnd { wanted } => write!(f, "{wanted} is beyond the end"),
+        }
+    }
+}
+
 /// The new offset of each partition.
 pub type OffsetPlan = BTreeMap<TopicPartition, (i64, Option<Adjustment>)>;
 

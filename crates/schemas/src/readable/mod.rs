@@ -6,6 +6,7 @@
 
 pub mod connect;
 pub(crate) mod decimal;
+pub mod fields;
 mod filter;
 pub(crate) mod logical;
 mod path;

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 
 use axum::body::Body;
 use axum::extract::State;
-use raftsman_client::{Adjustment, OffsetAt, Offsets, PlanError, ResetTo};
+use raftsman_client::any_group::{self, Kind};
+use raftsman_client::{OffsetAt, Offsets, PlanError, ResetTo};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_types::TopicPartition;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{outcome, parse_up_to};
-use crate::console::group::{self, Kind};
 use crate::console::query::Query;
 use crate::console::response::{Failure, HandlerResult, Json};
 use crate::console::user::ConsoleUser;
@@ -70,7 +70,7 @@ fn chosen(
 pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (name, to) = (query.need("name")?, target(&query)?);
     let kind = Kind::look_up(&user.client, name).await?;
-    let group = group::ask(user.client.clone(), name.to_owned(), kind).await?;
+    let group = any_group::ask(user.client.clone(), name.to_owned(), kind).await?;
     let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
     let partitions = chosen(&console, &user, &query, &current)?;
     let plan = user.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
@@ -78,11 +78,7 @@ pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, qu
         PlanError::NothingToShift(_) => Failure::bad_request(error.to_string()),
     })?;
     let rows = plan.iter().map(|(at, (offset, adjustment))| {
-        let note = adjustment.map(|adjustment| match adjustment {
-            Adjustment::NoRecord => "no record is that recent".to_owned(),
-            Adjustment::BeforeStart { wanted } => format!("{wanted} is before the start"),
-            Adjustment::AfterEnd { wanted } => format!("{wanted} is beyond the end"),
-        });
+        let note = adjustment.map(|adjustment| adjustment.to_string());
         json!({ "topic": &*at.topic, "partition": at.partition, "current": current.get(at), "offset": offset, "note": note })
     });
     Ok(Json(json!({ "offsets": rows.collect::<Value>(), "members": group.described.members.len() })))
@@ -121,10 +117,7 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
     }
     let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
     let offsets: Offsets = offsets.into_iter().map(entry).collect();
-    outcome(match Kind::look_up(&user.client, name).await? {
-        Kind::Share => user.client.alter_share_offsets(name, &offsets).await,
-        Kind::Consumer | Kind::Streams => user.client.alter_offsets(name, &offsets).await,
-    })
+    outcome(Kind::look_up(&user.client, name).await?.alter_offsets(&user.client, name, &offsets).await)
 }
 
 pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {

@@ -1,16 +1,14 @@
 //! What a record's key and value mean. Filters, columns and views share one decoding of each.
 
-use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::sync::Arc;
 
 use raftsman_client::ConsumerRecord;
 use raftsman_client::internal_topics::CoordinatorRecords;
+use raftsman_schemas::readable::fields::{as_json, headers_json, select_in_payload};
 use raftsman_schemas::readable::{FieldPath, Primitive, Root, connect};
 use raftsman_schemas::registry::SchemaHandle;
-use raftsman_schemas::registry::wire::{Framed, Part};
-use serde::de::IgnoredAny;
-use serde_json::Value;
+use raftsman_schemas::registry::wire::Part;
 
 use super::internal;
 use crate::console::query::Query;
@@ -154,34 +152,11 @@ impl<'a> Content<'a> {
         };
         let stored_json = &self.stored_json[path.root as usize];
         let json = match part.map(|part| (part, self.meaning(part))) {
-            // People who know Connect's envelope begin their paths with its member.
-            Some((_, Meaning::Decoded(Encoding::Connect, json))) if path.text.starts_with("payload.") => {
-                path.select(&format!(r#"{{"payload":{json}}}"#), visit);
-                Some(json.as_str())
-            }
+            Some((_, Meaning::Decoded(Encoding::Connect, json))) => return select_in_payload(path, json, visit),
             Some((_, Meaning::Decoded(_, json))) => Some(json.as_str()),
             Some((part, _)) => stored_json.get_or_init(|| self.stored(part).map(as_json)).as_deref(),
-            None => stored_json.get_or_init(|| Some(self.headers_json())).as_deref(),
+            None => stored_json.get_or_init(|| Some(headers_json(&self.record.headers))).as_deref(),
         };
         path.select(json.unwrap_or("null"), visit);
     }
-
-    /// An object in which a name can occur more than once.
-    fn headers_json(&self) -> String {
-        let members = self.record.headers.iter().map(|(name, value)| {
-            format!("{}:{}", Value::from(name.as_str()), value.as_deref().map_or("null".into(), as_json))
-        });
-        format!("{{{}}}", members.collect::<Vec<_>>().join(","))
-    }
-}
-
-/// JSON as it is, also behind the ID of an unknown schema, and other data as a string.
-fn as_json(bytes: &[u8]) -> String {
-    let body = match Framed::find(bytes, None).map(|framed| framed.payload()) {
-        Ok(Cow::Borrowed(body @ [b'{' | b'[', ..])) => body,
-        _ => bytes,
-    };
-    let text = str::from_utf8(body).ok().map(|text| text.trim_start_matches('\u{feff}'));
-    let json = text.filter(|text| serde_json::from_str::<IgnoredAny>(text).is_ok());
-    json.map_or_else(|| Value::from(String::from_utf8_lossy(bytes)).to_string(), str::to_owned)
 }

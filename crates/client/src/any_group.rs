@@ -2,23 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_client::{
-    Client, ClientError, CommittedOffset, GroupDescription, GroupListing, GroupMember, StreamsGroupDescription,
-    StreamsMember,
-};
 use raftsman_types::TopicPartition;
 
-pub(super) type Committed = BTreeMap<TopicPartition, CommittedOffset>;
+use crate::{
+    Client, ClientError, CommittedOffset, GroupDescription, GroupListing, GroupMember, Offsets,
+    StreamsGroupDescription, StreamsMember,
+};
+
+pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
     Consumer,
     Share,
     Streams,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Group {
+pub struct Group {
     pub kind: Kind,
     pub described: GroupDescription,
     /// For a share group, the offsets of the first unfinished records.
@@ -26,6 +27,8 @@ pub(super) struct Group {
     /// Records that a share group has not finished, as its coordinator counts them. Some behind the
     /// first unfinished one may be finished.
     pub unfinished: BTreeMap<TopicPartition, i64>,
+    /// The partitions in which records of a share group can wait. `None` where their number is unknown.
+    pub waiting: BTreeMap<TopicPartition, Option<crate::WaitingRecords>>,
 }
 
 impl Kind {
@@ -43,6 +46,14 @@ impl Kind {
         Ok(listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of))
     }
 
+    /// Sets the offsets of a group of this kind. The group must have no members.
+    pub async fn alter_offsets(self, client: &Client, name: &str, offsets: &Offsets) -> Result<(), ClientError> {
+        match self {
+            Kind::Share => client.alter_share_offsets(name, offsets).await,
+            Kind::Consumer | Kind::Streams => client.alter_offsets(name, offsets).await,
+        }
+    }
+
     pub fn name(self) -> &'static str {
         match self {
             Kind::Consumer => "consumer",
@@ -56,7 +67,8 @@ impl Kind {
 ///
 /// # Errors
 /// The coordinator does not respond, or rejects the request.
-pub(super) async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
+pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
+    let mut waiting = BTreeMap::new();
     let (described, committed, unfinished) = match kind {
         Kind::Consumer => {
             let (described, committed) =
@@ -71,15 +83,16 @@ pub(super) async fn ask(client: Client, name: String, kind: Kind) -> Result<Grou
         Kind::Share => {
             let (described, offsets) =
                 tokio::try_join!(client.describe_share_group(&name), client.share_offsets(&name))?;
-            let start = |(at, offset): (&TopicPartition, &raftsman_client::ShareOffset)| {
+            let start = |(at, offset): (&TopicPartition, &crate::ShareOffset)| {
                 Some((at.clone(), CommittedOffset { offset: offset.start?, leader_epoch: offset.leader_epoch }))
             };
             let committed = offsets.iter().filter_map(start).collect();
+            waiting.extend(offsets.iter().filter(|(_, it)| it.may_wait).map(|(at, it)| (at.clone(), it.waiting)));
             let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, offset.lag?))).collect();
             (described.group, committed, unfinished)
         }
     };
-    Ok(Group { kind, described, committed, unfinished })
+    Ok(Group { kind, described, committed, unfinished, waiting })
 }
 
 /// A streams group as if its members were consumers: each reads the partitions of its active tasks.
@@ -115,9 +128,8 @@ fn of_streams(group: StreamsGroupDescription) -> GroupDescription {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_client::{StreamsSubtopology, StreamsTasks};
-
     use super::*;
+    use crate::{StreamsSubtopology, StreamsTasks};
 
     #[test]
     fn a_streams_member_reads_the_topics_of_its_active_tasks() {
