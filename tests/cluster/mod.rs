@@ -2,7 +2,7 @@
 //! starts that must fail, killed nodes, failed and lost disks, and metrics.
 
 mod all_killed;
-mod backup;
+pub mod backup;
 mod bad_input;
 mod bad_start;
 mod balance;
@@ -23,6 +23,7 @@ mod operations;
 pub mod proxy;
 pub mod registry;
 mod schemas;
+mod short_commands;
 mod slow_clients;
 mod stale_replicas;
 mod takeover;

@@ -75,7 +75,7 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("compare 1.avsc avro.json", 2, "avro.json is not valid"),
         ("compare 1.avsc", 2, "2 values required"),
         ("check 1.avsc --command-property a=b", 2, "`check --subject SUBJECT` asks a registry"),
-        ("check 1.avsc --subject s", 2, "name the registry"),
+        ("check 1.avsc --subject s --registry=", 2, "name the registry"),
         ("register 1.avsc --subject s --reference 2.avsc", 2, "--registered NAME=SUBJECT"),
         ("list --format avro", 2, "this reads none"),
     ] {

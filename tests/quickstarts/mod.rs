@@ -32,6 +32,8 @@ fn follow(path: &str) {
         .args(["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "timeout", "600", "bash", "-c"])
         .arg(document.script());
     shell.env("PYTHONPATH", repository().join("packages/python"));
+    // The commands must not use the developer's own cluster.
+    shell.env("XDG_CONFIG_HOME", directory.path()).env_remove("KAFKA_BOOTSTRAP_SERVERS").env_remove("RAFTSMAN_PROFILE");
     let output =
         shell.current_dir(directory.path()).env("PATH", path_variable).output().expect("a shell can be started");
     let printed = String::from_utf8_lossy(&output.stdout);
@@ -105,4 +107,10 @@ fn riders_get_receipts() {
 #[ignore = "needs Python and network namespaces"]
 fn people_are_invented() {
     follow("examples/people/README.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn jobs_are_retried_and_scheduled() {
+    follow("examples/jobs/README.md");
 }

@@ -1,6 +1,8 @@
 use std::ffi::OsString;
 
 use clap::{Args, Parser, Subcommand};
+use raftsman_tools::addressing::profiles;
+use raftsman_tools::short;
 
 /// A Kafka cluster and its tools in one program.
 #[derive(Debug, Parser)]
@@ -35,8 +37,19 @@ pub enum Command {
     Balance(crate::balance::BalanceArguments),
     /// Mirror topics from another cluster with the same offsets, and switch over to them.
     Link(crate::link::Arguments),
-    /// List deleted topics, or undelete one.
-    Topics(crate::deleted_topics::Arguments),
+    /// Create, list, describe, alter, delete and undelete topics.
+    #[command(alias = "topic")]
+    Topics(crate::topics::Arguments),
+    /// Write the lines of standard input to a topic.
+    Produce(short::produce::Arguments),
+    /// Print, search or follow the records of a topic.
+    Consume(short::consume::Arguments),
+    /// Show the lag of consumer, share and streams groups; reset or delete them.
+    #[command(alias = "group")]
+    Groups(short::groups::Arguments),
+    /// Save and select the addresses and credentials of clusters.
+    #[command(alias = "profiles")]
+    Profile(profiles::Arguments),
     /// Re-form the controller quorum from one surviving controller.
     #[command(subcommand)]
     Quorum(crate::quorum::QuorumCommand),
@@ -119,8 +132,7 @@ mod tests {
         assert_eq!(server.overrides, [("a".to_owned(), "b".to_owned()), ("c".to_owned(), "d=e".to_owned())]);
         assert!(matches!(parse("cluster --nodes 3 --base-port 9092 --dir d"), Ok(Command::Cluster(_))));
         assert!(matches!(parse("demo --kills 9 --partitions 6 --tamper swap"), Ok(Command::Demo(_))));
-        let Ok(Command::Health(health)) = parse("health --log-level debug") else { panic!() };
-        assert_eq!(health.bootstrap_server, "127.0.0.1:9092");
+        assert!(matches!(parse("health --log-level debug"), Ok(Command::Health(_))));
     }
 
     #[test]

@@ -7,11 +7,11 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory};
-use raftsman_settings::syntax::similar;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
 
 use crate::arguments::Arguments;
+use crate::help::unknown_command;
 
 /// The main classes of Kafka's tools that tutorials name, by the last part, and the tool each
 /// belongs to.
@@ -124,6 +124,10 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
         words[1] = tool.into();
     }
     let Some(tool) = words.get(1).and_then(|word| root.find_subcommand(word)) else { return words };
+    // The short flags of these commands must not be read as abbreviations.
+    if matches!(tool.get_name(), "produce" | "consume") {
+        return words;
+    }
     let (mut known, mut visible) = (vec!["help", "version"], Vec::new());
     for flag in tool.get_arguments() {
         known.extend(flag.get_long().into_iter().chain(flag.get_all_aliases().unwrap_or_default()));
@@ -202,7 +206,7 @@ pub fn reject(error: &clap::Error, words: &[OsString]) -> ExitCode {
         return ExitCode::FAILURE;
     }
     match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(unknown)) => complain!("{}", unknown_command(unknown)),
+        Some(ContextValue::String(unknown)) => complain!("{}", unknown_command(&Arguments::command(), words, unknown)),
         _ => {
             // The output may be closed already.
             let _ = error.print();
@@ -211,8 +215,8 @@ pub fn reject(error: &clap::Error, words: &[OsString]) -> ExitCode {
     if let Some(tip) = forgotten_flag(error, &name) {
         complain!("{tip}");
     }
-    if name == "topics" && error.kind() == ErrorKind::UnknownArgument {
-        complain!("This command is only for deleted topics; did you mean kafka-topics?");
+    if let Some(tool) = kafkas_counterpart(error, &name) {
+        complain!("This flag belongs to Kafka's tool; did you mean {tool}?");
     }
     match error.exit_code() {
         0 => ExitCode::SUCCESS,
@@ -221,13 +225,19 @@ pub fn reject(error: &clap::Error, words: &[OsString]) -> ExitCode {
     }
 }
 
-fn unknown_command(name: &str) -> String {
+/// Kafka's tool, if it has the flag that a short command has rejected.
+fn kafkas_counterpart(error: &clap::Error, command: &str) -> Option<&'static str> {
+    let tool = match command {
+        "topics" | "topic" => "kafka-topics",
+        "groups" | "group" => "kafka-consumer-groups",
+        "produce" => "kafka-console-producer",
+        "consume" => "kafka-console-consumer",
+        _ => return None,
+    };
+    let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidArg) else { return None };
+    let name = word.strip_prefix("--").filter(|_| error.kind() == ErrorKind::UnknownArgument)?;
     let root = Arguments::command();
-    let all = || root.get_subcommands().map(Command::get_name);
-    let whole = format!("kafka-{name}");
-    let meant = all().find(|known| *known == whole).or_else(|| similar(name, all())).or_else(|| similar(&whole, all()));
-    let tip = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
-    format!("there is no command {name}{tip}\n`raftsman --help` lists all commands.")
+    root.find_subcommand(tool)?.get_arguments().any(|flag| flag.get_long() == Some(name)).then_some(tool)
 }
 
 /// A tip for `kafka-topics --create orders`.

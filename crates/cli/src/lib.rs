@@ -6,9 +6,9 @@
 mod arguments;
 mod balance;
 mod cluster;
-mod deleted_topics;
 mod demo;
 mod health;
+mod help;
 mod invocation;
 mod kubernetes;
 mod link;
@@ -25,15 +25,18 @@ mod skip_corrupt;
 mod status_line;
 mod storage;
 mod takeover;
+mod topics;
 mod units;
 mod verify;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches};
+use raftsman_tools::addressing::profiles;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
+use raftsman_tools::short;
 
 use crate::arguments::{Arguments, Command};
 
@@ -44,7 +47,8 @@ pub fn main() -> ExitCode {
 }
 
 fn start(words: &[OsString]) -> ExitCode {
-    let arguments = match Arguments::try_parse_from(words) {
+    let matches = help::with_overview(Arguments::command()).try_get_matches_from(words);
+    let arguments = match matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches)) {
         Ok(arguments) => arguments,
         Err(error) => return invocation::reject(&error, words),
     };
@@ -76,7 +80,11 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Link(command) => link::run(&command),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
-        Command::Topics(command) => deleted_topics::run(&command),
+        Command::Topics(command) => topics::run(&command),
+        Command::Produce(command) => short::produce::run(&command),
+        Command::Consume(command) => short::consume::run(&command),
+        Command::Groups(command) => short::groups::run(&command),
+        Command::Profile(command) => profiles::run(&command),
         Command::Quorum(command) => quorum::run(&command),
         Command::Restore(command) => restore::run(&command),
         Command::Verify(command) => verify::run(&command),

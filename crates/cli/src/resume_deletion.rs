@@ -3,15 +3,15 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::ConnectionArguments;
 use raftsman_tools::output::say;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Deletion resumes immediately, with the topics' present settings and replica assignments.")]
 pub struct Arguments {
     #[command(flatten)]
-    connection: ConnectionArguments,
+    target: ClusterArguments,
     /// Only list why deletion is suspended.
     #[arg(long)]
     dry_run: bool,
@@ -19,9 +19,9 @@ pub struct Arguments {
 
 /// Fails if a suspension remains that no confirmation can end.
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
-    arguments.connection.bootstrap_server()?;
-    let suspensions =
-        arguments.connection.run("admin", async |client| Ok(client.resume_deletion(arguments.dry_run).await?))?;
+    let connection = arguments.target.resolve()?.connection;
+    connection.bootstrap_server()?;
+    let suspensions = connection.run("admin", async |client| Ok(client.resume_deletion(arguments.dry_run).await?))?;
     for suspension in &suspensions {
         let state = match (suspension.needs_confirmation, arguments.dry_run) {
             (true, true) => "Would confirm",

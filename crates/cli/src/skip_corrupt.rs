@@ -5,8 +5,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 use raftsman_protocol::messages::skip_corrupt_records::SkipCorruptRecordsRequest;
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::ConnectionArguments;
 use raftsman_tools::output::{complain, say};
 use raftsman_types::{ErrorCode, Offset};
 
@@ -14,7 +14,7 @@ use raftsman_types::{ErrorCode, Offset};
 #[command(after_help = "Only records that have no intact copy are skipped. Consumers continue after them.")]
 pub struct Arguments {
     #[command(flatten)]
-    connection: ConnectionArguments,
+    target: ClusterArguments,
     /// The topic with the corrupt records.
     #[arg(long)]
     topic: String,
@@ -36,7 +36,8 @@ fn parse_offsets(text: &str) -> Result<Range<Offset>, &'static str> {
 
 /// Fails unless records were skipped and no replica has corrupt ones left within the offsets.
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
-    arguments.connection.bootstrap_server()?;
+    let connection = arguments.target.resolve()?.connection;
+    connection.bootstrap_server()?;
     let Arguments { topic, partition, offsets, .. } = arguments;
     let request = SkipCorruptRecordsRequest {
         topic: topic.clone().into(),
@@ -44,7 +45,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
         start_offset: offsets.start,
         end_offset: offsets.end,
     };
-    let responses = arguments.connection.run("admin", async |client| {
+    let responses = connection.run("admin", async |client| {
         let metadata = client.describe_topics(Some(&[topic.as_str()])).await?;
         let Some(state) = metadata.partition(topic, *partition) else { return Ok(Vec::new()) };
         // The leader is first, so that the followers repair themselves from it.

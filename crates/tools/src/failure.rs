@@ -1,4 +1,4 @@
-use raftsman_client::ClientError;
+use raftsman_client::{ClientError, PlanError};
 use raftsman_config::ConfigError;
 use raftsman_settings::TopicConfig;
 use raftsman_settings::syntax::similar;
@@ -32,6 +32,15 @@ pub enum Failure {
     /// Any other failure, with the command's own message.
     #[error("{0}")]
     Message(String),
+}
+
+impl From<PlanError> for Failure {
+    fn from(error: PlanError) -> Failure {
+        match error {
+            PlanError::Client(error) => error.into(),
+            PlanError::NothingToShift(_) => Failure::Usage(error.to_string()),
+        }
+    }
 }
 
 /// The client's message, and what may help.

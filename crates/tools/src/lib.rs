@@ -1,9 +1,11 @@
 //! Kafka's command-line tools. They are clients, and do not depend on the broker or the controller.
 //!
 //! Reading order: [`Tool`] (the list), [`kafka`] (what the tools share), then one module per tool. A larger tool has
-//! `arguments`, `execute` and a file for its output.
+//! `arguments`, `execute` and a file for its output. [`short`] has Raftsman's short commands, which build on the tools,
+//! and [`addressing`] chooses their cluster.
 
 mod acls;
+pub mod addressing;
 mod broker_api_versions;
 mod client_metrics;
 mod configs;
@@ -14,6 +16,7 @@ mod consumer_groups;
 mod delegation_tokens;
 mod delete_records;
 pub mod departure;
+pub mod dialog;
 mod dump_log;
 pub mod failure;
 pub mod features;
@@ -29,6 +32,7 @@ mod performance;
 pub mod reassign_partitions;
 pub mod schema_registry;
 mod share_groups;
+pub mod short;
 pub mod signals;
 mod streams_groups;
 mod streams_reset;

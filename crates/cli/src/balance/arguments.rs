@@ -1,16 +1,13 @@
 use clap::Args;
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::ConnectionArguments;
-
-/// Where a cluster on this machine is.
-const USUAL_SERVER: &str = "127.0.0.1:9092";
 
 /// `raftsman balance`.
 #[derive(Debug, Clone, Default, Args)]
 pub struct BalanceArguments {
     /// Where the cluster is.
     #[command(flatten)]
-    connection: ConnectionArguments,
+    pub target: ClusterArguments,
     /// Move the replicas. Without this flag the command only shows what it would move, and why.
     #[arg(long)]
     execute: bool,
@@ -53,15 +50,6 @@ pub enum Action {
 }
 
 impl BalanceArguments {
-    /// The cluster, by default the one on this machine.
-    pub fn connection(&self) -> ConnectionArguments {
-        let mut connection = self.connection.clone();
-        if connection.bootstrap_controller.is_none() && connection.zookeeper.is_none() {
-            connection.bootstrap_server.get_or_insert_with(|| USUAL_SERVER.to_owned());
-        }
-        connection
-    }
-
     /// # Errors
     /// Flags that do not go together.
     pub fn action(&self) -> Result<Action, Failure> {
@@ -100,7 +88,6 @@ mod tests {
     fn one_action_at_a_time() {
         let none = BalanceArguments::default();
         assert_eq!(none.action().unwrap(), Action::Show);
-        assert_eq!(none.connection().bootstrap_server().unwrap(), USUAL_SERVER);
         let execute = BalanceArguments { execute: true, throttle: Some(5), ..none.clone() };
         assert_eq!(execute.action().unwrap(), Action::Execute);
         for rejected in [

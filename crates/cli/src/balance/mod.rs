@@ -28,7 +28,7 @@ use survey::ClusterSnapshot;
 /// Runs the command.
 pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
-    let connection = arguments.connection();
+    let connection = arguments.target.resolve_ignoring_file_address()?;
     connection.run("raftsman-balance", async |client| match action {
         Action::Cancel => execute::cancel(&client, connection.bootstrap_server()?).await,
         Action::Execute => execute::execute(&client, arguments, connection.bootstrap_server()?).await,

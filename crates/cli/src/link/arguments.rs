@@ -4,13 +4,14 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
-use raftsman_tools::kafka::{ConnectionArguments, parse_datetime, servers};
+use raftsman_tools::addressing::ClusterArguments;
+use raftsman_tools::kafka::{parse_datetime, servers};
 
 #[derive(Debug, Args)]
 #[command(after_help = "--bootstrap-server and --command-config always refer to the destination cluster.")]
 pub struct Arguments {
     #[command(flatten)]
-    pub(super) connection: ConnectionArguments,
+    pub(super) target: ClusterArguments,
     #[command(subcommand)]
     pub(super) verb: Verb,
 }

@@ -22,7 +22,8 @@ use raftsman_tools::output::{count, say};
 pub use arguments::Arguments;
 use arguments::{Target, Verb};
 
-pub fn run(Arguments { connection, verb }: &Arguments) -> Result<ExitCode, Failure> {
+pub fn run(Arguments { target, verb }: &Arguments) -> Result<ExitCode, Failure> {
+    let connection = target.resolve()?.connection;
     connection.bootstrap_server()?;
     connection.run("raftsman-link", async |client| {
         let client = &client;

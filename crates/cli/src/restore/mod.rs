@@ -26,8 +26,9 @@ use raftsman_client::{Client, ConfigResource, ResourceKind};
 use raftsman_config::resolve_placeholders;
 use raftsman_metadata::StaticSettings;
 use raftsman_settings::node;
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{ConnectionArguments, block_on, key_value, parse_datetime, read_values};
+use raftsman_tools::kafka::{block_on, key_value, parse_datetime, read_values};
 use raftsman_tools::output::{complain, count, say};
 use raftsman_types::is_internal_topic;
 
@@ -38,7 +39,7 @@ use backup::Backup;
 #[command(after_help = "No existing topic is touched. If the command is interrupted or fails in part, run it again.")]
 pub struct RestoreArguments {
     #[command(flatten)]
-    connection: ConnectionArguments,
+    target: ClusterArguments,
     /// Object storage location of the backups: the source cluster's remote.storage.url.
     #[arg(long, value_name = "URL")]
     from: String,
@@ -138,7 +139,7 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
     if arguments.verify {
         return block_on(verify::verify(&source, arguments)).map(|()| ExitCode::SUCCESS);
     }
-    arguments.connection.run("restore", async |client| {
+    arguments.target.resolve()?.connection.run("restore", async |client| {
         let target = target(&client, arguments).await?;
         let backup = Backup::choose(&source, arguments, Some(&target.cluster_id)).await?;
         if !backup.image.acls.is_empty() && !target.enforces_acls() && !arguments.into_open_cluster {

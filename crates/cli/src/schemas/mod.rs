@@ -21,9 +21,12 @@ const NO_RESPONSE: u8 = 2;
 
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Exit code: 0 on success, 1 if a check fails or the registry has no such schema, 2 on other errors."
-)]
+#[command(after_help = "Examples:
+  raftsman schemas register order.avsc --subject orders-value
+  raftsman schemas check order.avsc --subject orders-value
+  raftsman schemas show orders-value
+
+Exit code: 0 on success, 1 if a check fails or the registry has no such schema, 2 on other errors.")]
 pub struct SchemasArguments {
     #[command(subcommand)]
     action: Action,
@@ -139,17 +142,17 @@ fn respond(arguments: &SchemasArguments) -> Result<bool, Failure> {
             Action::Check { subject: None, files } => check(&Parser::new(arguments)?, files),
             Action::Compare { level, files } => compare(&Parser::new(arguments)?, *level, files),
             Action::Check { subject: Some(subject), files } => {
-                let client = registry.client()?;
+                let client = registry.client().await?;
                 Destination::new(&client, subject, registered, *format).await?.check(files).await
             }
             Action::Register { subject, normalize, file } => {
-                let client = registry.client()?;
+                let client = registry.client().await?;
                 Destination::new(&client, subject, registered, *format).await?.register(file, *normalize).await
             }
-            Action::List { subject } => remote::list(&registry.client()?, subject.as_ref()).await,
+            Action::List { subject } => remote::list(&registry.client().await?, subject.as_ref()).await,
             Action::Show { subject, number, id } => {
                 let subject = subject.clone().unwrap_or_default();
-                remote::show(&registry.client()?, &subject, number.unwrap_or(LATEST), *id).await
+                remote::show(&registry.client().await?, &subject, number.unwrap_or(LATEST), *id).await
             }
         }
     })

@@ -6,8 +6,9 @@ use clap::Args;
 use raftsman_schemas::Format;
 use raftsman_schemas::registry::wire::SchemaId;
 use raftsman_schemas::registry::{Reference, Subject};
+use raftsman_tools::addressing::ClusterArguments;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{Properties, key_value, read_values};
+use raftsman_tools::kafka::{ConnectionArguments, Properties, key_value, read_values, servers};
 use raftsman_tools::output::{complain, say};
 use raftsman_tools::schema_registry::{Definition, LATEST, RegistryClient, RegistryError, URL, read_schema_file};
 use serde_json::Value;
@@ -19,7 +20,8 @@ const REJECTED_SCHEMA: [u64; 3] = [409, 40901, 42201];
 
 #[derive(Debug, Args)]
 pub struct RegistryArguments {
-    /// Comma-separated URLs of the schema registry, such as http://localhost:8081.
+    /// Comma-separated URLs of the schema registry, such as http://localhost:8081. By default
+    /// SCHEMA_REGISTRY_URL, else the profile's registry, else the brokers' own.
     #[arg(long, global = true, value_name = "URL")]
     registry: Option<String>,
     /// A file with properties of the registry's client: schema.registry.url, basic.auth.user.info,
@@ -29,22 +31,38 @@ pub struct RegistryArguments {
     /// A property of the registry's client, overriding --command-config; may be repeated.
     #[arg(long, global = true, value_name = "KEY=VALUE", value_parser = key_value)]
     command_property: Vec<(String, String)>,
+    /// Use the registry that these brokers serve.
+    #[arg(long, global = true, value_name = "HOST:PORT", value_parser = servers)]
+    bootstrap_server: Option<String>,
+    /// Use the registry of a saved cluster; see `raftsman profile`.
+    #[arg(long, global = true, value_name = "NAME")]
+    profile: Option<String>,
 }
 
 impl RegistryArguments {
     pub fn are_given(&self) -> bool {
-        self.registry.is_some() || self.command_config.is_some() || !self.command_property.is_empty()
+        let has_address = self.registry.is_some() || self.bootstrap_server.is_some() || self.profile.is_some();
+        has_address || self.command_config.is_some() || !self.command_property.is_empty()
     }
 
-    pub fn client(&self) -> Result<RegistryClient, Failure> {
+    pub async fn client(&self) -> Result<RegistryClient, Failure> {
         let mut properties = Properties::new(read_values(self.command_config.as_deref(), &self.command_property)?);
         properties.set(URL, self.registry.as_ref());
-        if properties.get(URL).is_none_or(str::is_empty) {
-            return Err(Failure::Usage("name the registry, as --registry http://localhost:8081 does".to_owned()));
+        if properties.get(URL).is_some() && self.profile.is_none() {
+            let client = RegistryClient::new(&properties)?;
+            properties.warn_of_unused("the registry's client");
+            return Ok(client);
         }
-        let client = RegistryClient::new(&properties)?;
-        properties.warn_of_unused("the registry's client");
-        Ok(client)
+        let connection = ConnectionArguments {
+            bootstrap_server: self.bootstrap_server.clone(),
+            command_config: self.command_config.clone(),
+            ..ConnectionArguments::default()
+        };
+        let target = ClusterArguments { connection, profile: self.profile.clone() }.resolve()?;
+        let missing = "the cluster has no schema registry: set schema.registry.listener on its brokers, or name the \
+                       registry, as --registry http://localhost:8081 does";
+        let registry = target.registry(self.registry.as_deref(), &self.command_property, None).await?;
+        registry.ok_or_else(|| Failure::Usage(missing.to_owned()))
     }
 }
 

@@ -19,10 +19,12 @@ const ENTRY_BYTES: usize = 1024;
 pub struct Decoder {
     client: RegistryClient,
     decodes_keys: bool,
+    /// Whether the JSON has the console's notation.
+    is_readable: bool,
     /// What stands between a key or value and its schema's id, if ids are printed.
     id_separator: Option<String>,
     /// By the topic's subject too, because that decides in which context an id counts. An error is
-    /// kept only until the next record names the schema.
+    /// kept only until the next record names the schema, unless `is_readable`.
     schemas: BTreeMap<(Subject, SchemaId), Result<Schema, String>>,
     cached_bytes: usize,
 }
@@ -31,12 +33,23 @@ impl Decoder {
     pub fn new(properties: &Properties, id_separator: String) -> Result<Decoder, Failure> {
         let key_class = properties.get("key.deserializer");
         Ok(Decoder {
-            client: RegistryClient::new(properties)?,
+            is_readable: false,
             decodes_keys: key_class.is_none_or(|class| format_of_class(class, "Deserializer").is_some()),
             id_separator: properties.switch("print.schema.ids", false).then_some(id_separator),
+            ..Decoder::readable(RegistryClient::new(properties)?)
+        })
+    }
+
+    /// Decodes keys and values as the console does.
+    pub fn readable(client: RegistryClient) -> Decoder {
+        Decoder {
+            client,
+            decodes_keys: true,
+            is_readable: true,
+            id_separator: None,
             schemas: BTreeMap::new(),
             cached_bytes: 0,
-        })
+        }
     }
 
     pub fn decodes(&self, part: Part) -> bool {
@@ -54,7 +67,7 @@ impl Decoder {
         for part in parts {
             let Some(Ok(Framed { id, .. })) = framed(record, part).filter(|_| self.decodes(part)) else { continue };
             let key = (topic_subject(&record.topic, part), id);
-            if self.schemas.get(&key).is_some_and(Result::is_ok) {
+            if self.schemas.get(&key).is_some_and(|schema| schema.is_ok() || self.is_readable) {
                 continue;
             }
             let (schema, bytes) = match self.load(&key.0, id).await {
@@ -79,7 +92,7 @@ impl Decoder {
         Ok((stored.definition.parse(&imports)?, bytes))
     }
 
-    pub fn show(&self, record: &ConsumerRecord, part: Part, null_literal: &str) -> Result<Vec<u8>, String> {
+    pub fn show(&self, record: &ConsumerRecord, part: Part, null_literal: &str) -> Result<String, String> {
         let name = part_name(part);
         let (mut text, id) = match framed(record, part) {
             None => (null_literal.to_owned(), None),
@@ -89,6 +102,9 @@ impl Decoder {
             }
             Some(Ok(framed)) => {
                 let decoded = match self.schemas.get(&(topic_subject(&record.topic, part), framed.id)) {
+                    Some(Ok(schema)) if self.is_readable => {
+                        schema.decode_readable(&framed.payload()).map_err(|why| why.to_string())
+                    }
                     Some(Ok(schema)) => schema.decode(&framed.payload()).map_err(|why| why.to_string()),
                     Some(Err(why)) => Err(why.clone()),
                     None => Err("it was not fetched".to_owned()),
@@ -101,8 +117,14 @@ impl Decoder {
             text += separator;
             text += &id.map_or_else(|| null_literal.to_owned(), |id| id.to_string());
         }
-        Ok(text.into_bytes())
+        Ok(text)
     }
+}
+
+/// IDs begin at 1. Many binary numbers begin with five zeros, and name no schema.
+pub fn names_schema(record: &ConsumerRecord, part: Part) -> bool {
+    let is_framed = matches!(framed(record, part), Some(Ok(framed)) if !matches!(framed.id, SchemaId::Id(..=0)));
+    is_framed && !raftsman_types::is_internal_topic(&record.topic)
 }
 
 /// `None` for a null.

@@ -168,7 +168,9 @@ impl Columns {
 
     fn part_of(&self, record: &ConsumerRecord, part: Part) -> Result<Vec<u8>, String> {
         match (&self.decoder, part) {
-            (Some(decoder), _) if decoder.decodes(part) => decoder.show(record, part, &self.null_literal),
+            (Some(decoder), _) if decoder.decodes(part) => {
+                decoder.show(record, part, &self.null_literal).map(String::into_bytes)
+            }
             (_, Part::Key) => self.show(self.key_deserializer, record.key.as_ref()),
             (_, Part::Value) => self.show(self.value_deserializer, record.value.as_ref()),
         }

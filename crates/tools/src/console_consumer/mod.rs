@@ -17,20 +17,21 @@ use raftsman_client::{Client, ConsumerRecord};
 use tokio::time::Instant;
 
 pub use arguments::ConsumerArguments;
+pub use decoder::{Decoder, names_schema};
 pub use formatter::Formatter;
 pub use shared_arguments::{OutputArguments, PropertyArguments, limit};
+pub use source::Source;
 
 use crate::failure::Failure;
 use crate::kafka::{block_on, check_served, connect_within, report_unreachable, report_unserved, unreachable};
 use crate::output::{complain, say};
 use crate::signals::EndSignals;
 use silence::Silence;
-use source::Source;
 
 /// How long one wait for records lasts, so that the end of a timeout is seen in time.
-const POLL: Duration = Duration::from_millis(200);
+pub const POLL: Duration = Duration::from_millis(200);
 /// How much output is collected at most. JSON can be far larger than the records that it shows.
-const OUTPUT_BYTES: usize = 1 << 20;
+pub const OUTPUT_BYTES: usize = 1 << 20;
 
 /// Runs the command until enough was read, nothing comes for the timeout, or it is interrupted.
 pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {

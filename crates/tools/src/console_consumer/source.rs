@@ -1,7 +1,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientError, Consumer, ConsumerRecord, GroupConsumer, StartAt};
+use raftsman_client::{
+    Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupConsumer, Offsets, StartAt,
+};
 use raftsman_types::TopicPartition;
 use tokio::sync::watch;
 
@@ -17,7 +19,7 @@ pub enum Source {
     Group(Box<GroupConsumer>, Topics),
     /// All partitions of the topics. Kafka's tool makes up a group for that, which commits nothing.
     All(Consumer, Topics),
-    Partition(Consumer, TopicPartition),
+    Partitions(Consumer, Vec<TopicPartition>),
 }
 
 pub struct Topics {
@@ -60,7 +62,7 @@ impl Source {
             }
             let (consumer, at) = (Consumer::new(client, options), TopicPartition { topic: topic.clone(), partition });
             consumer.assign(vec![(at.clone(), arguments.start()?)]).await?;
-            return Ok(Source::Partition(consumer, at));
+            return Ok(Source::Partitions(consumer, vec![at]));
         }
         let topics = Topics { found: subscription.follow(client.clone(), read.clone()), read };
         if let Some(group) = group {
@@ -71,6 +73,23 @@ impl Source {
         let consumer = Consumer::new(client, options);
         consumer.assign(topics.partitions().into_iter().map(|at| (at, start)).collect()).await?;
         Ok(Source::All(consumer, topics))
+    }
+
+    /// Reads partitions of one topic from these offsets. With `is_whole_topic`, added partitions are read too.
+    pub async fn at_offsets(
+        client: Client,
+        options: ConsumerOptions,
+        starts: Offsets,
+        is_whole_topic: bool,
+    ) -> Result<Source, ClientError> {
+        let consumer = Consumer::new(client.clone(), options);
+        consumer.assign(starts.iter().map(|(at, offset)| (at.clone(), StartAt::Offset(*offset))).collect()).await?;
+        let Some((last, _)) = starts.last_key_value().filter(|_| is_whole_topic) else {
+            return Ok(Source::Partitions(consumer, starts.into_keys().collect()));
+        };
+        let read = PartitionCounts::from([(last.topic.clone(), last.partition + 1)]);
+        let found = Subscription::Topic(last.topic.clone()).follow(client, read.clone());
+        Ok(Source::All(consumer, Topics { read, found }))
     }
 
     /// The next records.
@@ -90,7 +109,7 @@ impl Source {
                 }
                 consumer.poll(timeout).await
             }
-            Source::Partition(consumer, _) => consumer.poll(timeout).await,
+            Source::Partitions(consumer, _) => consumer.poll(timeout).await,
         }
     }
 
@@ -99,7 +118,7 @@ impl Source {
         match self {
             Source::Group(group, _) => group.partitions().to_vec(),
             Source::All(_, topics) => topics.partitions(),
-            Source::Partition(_, at) => vec![at.clone()],
+            Source::Partitions(_, partitions) => partitions.clone(),
         }
     }
 
@@ -114,7 +133,7 @@ impl Source {
     pub async fn close(self) -> Result<(), ClientError> {
         match self {
             Source::Group(group, _) => group.close().await,
-            Source::All(..) | Source::Partition(..) => Ok(()),
+            Source::All(..) | Source::Partitions(..) => Ok(()),
         }
     }
 }

@@ -32,7 +32,8 @@ type Serializer = fn(&[u8]) -> Option<Vec<u8>>;
 pub struct Encoder {
     client: RegistryClient,
     key: Keys,
-    value: PartEncoder,
+    /// `None` leaves the values as they are.
+    value: Option<PartEncoder>,
 }
 
 enum Keys {
@@ -50,7 +51,25 @@ impl Encoder {
             Some(None) => Keys::WithSchema(Box::new(of(Part::Key)?)),
             named => Keys::Plain(named.flatten().unwrap_or(|text| Some(text.to_vec()))),
         };
-        Ok(Encoder { client, key, value: of(Part::Value)? })
+        Ok(Encoder { client, key, value: Some(of(Part::Value)?) })
+    }
+
+    /// Encodes the console's notation with the latest versions of the topic's subjects. A key or value
+    /// without a subject stays as it is.
+    pub async fn with_latest_schemas(
+        client: RegistryClient,
+        topic: &Arc<str>,
+        has_keys: bool,
+    ) -> Result<Encoder, Failure> {
+        let value = PartEncoder::latest(&client, topic, Part::Value).await?;
+        let key = if has_keys { PartEncoder::latest(&client, topic, Part::Key).await? } else { None };
+        let key = key.map_or(Keys::Plain(|text| Some(text.to_vec())), |key| Keys::WithSchema(Box::new(key)));
+        Ok(Encoder { client, key, value })
+    }
+
+    /// The schema that [`with_latest_schemas`](Encoder::with_latest_schemas) has found for values.
+    pub fn value_schema_id(&self) -> Option<i32> {
+        self.value.as_ref()?.writers.values().next().map(|(id, _)| *id)
     }
 
     /// Fetches and parses the schemas that were named, so that a mistake shows before the first
@@ -59,7 +78,10 @@ impl Encoder {
         if let Keys::WithSchema(key) = &mut self.key {
             key.prepare(&self.client).await?;
         }
-        self.value.prepare(&self.client).await
+        if let Some(value) = &mut self.value {
+            value.prepare(&self.client).await?;
+        }
+        Ok(())
     }
 
     /// Replaces the texts of a record's key and value. Nulls stay. `None` for a blank line.
@@ -75,8 +97,8 @@ impl Encoder {
                 Keys::WithSchema(key) => key.encode(&self.client, text).await?,
             };
         }
-        if let Some(text) = &mut record.value {
-            *text = self.value.encode(&self.client, text).await?;
+        if let (Some(value), Some(text)) = (&mut self.value, &mut record.value) {
+            *text = value.encode(&self.client, text).await?;
         }
         Ok(Some(record))
     }
@@ -115,6 +137,8 @@ struct PartEncoder {
     part: Part,
     named: Option<Named>,
     choice: Choice,
+    /// Whether the JSON has the console's notation.
+    is_readable: bool,
     strategy: SubjectNameStrategy,
     /// The message of a Protobuf schema. `None` is its first.
     message: Option<String>,
@@ -160,11 +184,32 @@ impl PartEncoder {
             part,
             named,
             choice,
+            is_readable: false,
             strategy: strategy.unwrap_or_default(),
             message: message.flatten().map(str::to_owned),
             given: None,
             writers: BTreeMap::new(),
         })
+    }
+
+    /// `None` if the topic has no subject for this part.
+    async fn latest(client: &RegistryClient, topic: &Arc<str>, part: Part) -> Result<Option<PartEncoder>, Failure> {
+        let subject = topic_subject(topic, part);
+        let (_, id, stored) = match client.version(&subject, LATEST).await {
+            Err(error) if error.is_missing() => return Ok(None),
+            latest => latest?,
+        };
+        Ok(Some(PartEncoder {
+            topic: topic.clone(),
+            part,
+            named: None,
+            choice: Choice::Latest,
+            is_readable: true,
+            strategy: SubjectNameStrategy::TopicName,
+            message: None,
+            given: None,
+            writers: [(subject, (id, writable(client, &stored).await?))].into(),
+        }))
     }
 
     async fn prepare(&mut self, client: &RegistryClient) -> Result<(), Failure> {
@@ -218,9 +263,18 @@ impl PartEncoder {
     fn payload(&self, schema: &Schema, json: &str) -> Result<Vec<u8>, Failure> {
         let payload = match (schema, &self.message) {
             (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, json),
+            // People type a string key without quotes.
+            _ if self.is_readable && self.part == Part::Key => schema
+                .encode_readable(json)
+                .or_else(|why| schema.encode_readable(&Value::from(json).to_string()).map_err(|_| why)),
+            _ if self.is_readable => schema.encode_readable(json),
             _ => schema.encode(json),
         };
-        payload.map_err(|why| Failure::Message(format!("the {} does not fit its schema: {why}", part_name(self.part))))
+        payload.map_err(|why| {
+            let sample = schema.sample().filter(|_| self.is_readable);
+            let hint = sample.map(|json| format!("\nExpected one line of JSON, such as {json}")).unwrap_or_default();
+            Failure::Message(format!("the {} does not fit its schema: {why}{hint}", part_name(self.part)))
+        })
     }
 }
 
@@ -262,7 +316,7 @@ mod tests {
     fn read(has_keys: bool, values: &[(&str, &str)]) -> String {
         let properties = Properties::of(&[&[("schema.registry.url", "http://a")][..], values].concat());
         match Encoder::new(Format::Avro, &"t".into(), has_keys, &properties) {
-            Ok(encoder) => format!("{:?} {:?}", encoder.value.choice, properties.unused()),
+            Ok(encoder) => format!("{:?} {:?}", encoder.value.unwrap().choice, properties.unused()),
             Err(rejection) => rejection.to_string(),
         }
     }

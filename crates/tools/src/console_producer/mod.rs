@@ -13,13 +13,13 @@ use raftsman_client::{Delivery, Producer, ProducerRecord};
 use raftsman_types::ErrorCode;
 
 pub use arguments::ProducerArguments;
+pub use encoder::Encoder;
+pub use line_reader::LineReader;
 
 use crate::failure::Failure;
 use crate::kafka::{block_on, connect, report_unreachable};
 use crate::output::complain;
 use crate::signals::EndSignals;
-use encoder::Encoder;
-use line_reader::LineReader;
 
 /// The maximum number of records in flight.
 const UNSETTLED: usize = 10_000;
@@ -42,25 +42,39 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
             encoder.prepare().await?;
         }
         report_unreachable(&client);
-        let producer = Producer::new(client, options);
-        let mut signals = EndSignals::listen()?;
-        let sent = send_lines(&producer, topic, arguments.sync, reader, encoder, &mut signals).await;
-        // Closing sends the remaining records without waiting for linger.ms.
-        producer.close().await;
-        let Sent { unsettled, mut failures, exit_code } = sent?;
-        for delivery in unsettled {
-            failures.settle(delivery).await;
-        }
-        // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
-        Ok(if failures.finish() == 0 { exit_code.map_or(ExitCode::SUCCESS, ExitCode::from) } else { ExitCode::FAILURE })
+        send_input(Producer::new(client, options), topic, arguments.sync, reader, encoder).await.1
     })
 }
 
+/// Sends the lines of standard input. Returns the number of written records even after an invalid line.
+pub async fn send_input(
+    producer: Producer,
+    topic: Arc<str>,
+    is_sync: bool,
+    reader: LineReader,
+    encoder: Option<Encoder>,
+) -> (usize, Result<ExitCode, Failure>) {
+    let mut signals = match EndSignals::listen() {
+        Ok(signals) => signals,
+        Err(failure) => return (0, Err(failure)),
+    };
+    let mut sent = Sent::default();
+    let ended = send_lines(&producer, topic, is_sync, reader, encoder, &mut signals, &mut sent).await;
+    // Closing sends the remaining records without waiting for linger.ms.
+    producer.close().await;
+    for delivery in sent.unsettled {
+        sent.failures.settle(delivery).await;
+    }
+    let failed = sent.failures.finish();
+    // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
+    (sent.count - failed, ended.map(|code| if failed == 0 { code } else { ExitCode::FAILURE }))
+}
+
+#[derive(Default)]
 struct Sent {
+    count: usize,
     unsettled: VecDeque<Delivery>,
     failures: Failures,
-    /// Set if a signal ended the input.
-    exit_code: Option<u8>,
 }
 
 async fn send_lines(
@@ -70,10 +84,9 @@ async fn send_lines(
     mut reader: LineReader,
     mut encoder: Option<Encoder>,
     signals: &mut EndSignals,
-) -> Result<Sent, Failure> {
+    Sent { count, unsettled, failures }: &mut Sent,
+) -> Result<ExitCode, Failure> {
     let mut lines = input::read_standard_input();
-    let mut unsettled: VecDeque<Delivery> = VecDeque::new();
-    let mut failures = Failures::default();
     let (mut interrupted, mut exit_code) = (std::pin::pin!(signals.received()), None);
     loop {
         let line = tokio::select! {
@@ -96,6 +109,7 @@ async fn send_lines(
         let Some(parsed) = parsed.map_err(in_line)? else { continue };
         let record = ProducerRecord { topic: topic.clone(), ..parsed };
         let delivery = producer.send(record).await?;
+        *count += 1;
         if is_sync {
             failures.settle(delivery).await;
             continue;
@@ -107,13 +121,13 @@ async fn send_lines(
             failures.settle(oldest).await;
         }
     }
-    Ok(Sent { unsettled, failures, exit_code })
+    Ok(exit_code.map_or(ExitCode::SUCCESS, ExitCode::from))
 }
 
 /// Records that were not written. One reason is often that of a whole batch, so it is printed once.
 #[derive(Debug, Default)]
 struct Failures {
-    count: u64,
+    count: usize,
     last: String,
     repeated: u64,
 }
@@ -145,7 +159,7 @@ impl Failures {
     }
 
     /// How many records failed.
-    fn finish(&mut self) -> u64 {
+    fn finish(&mut self) -> usize {
         self.print_repeated();
         self.count
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use raftsman_client::{Client, PlanError, ResetTo};
+use raftsman_client::{Client, ResetTo};
 use raftsman_types::TopicPartition;
 
 use super::arguments::ConsumerGroupsArguments;
@@ -139,10 +139,7 @@ pub async fn moved_offsets(
             return Ok(with_warnings(client.plan_within_logs(planned(path, group, &partitions)?).await?));
         }
     };
-    client.plan_reset(partitions, to, current).await.map(with_warnings).map_err(|error| match error {
-        PlanError::Client(error) => error.into(),
-        PlanError::NothingToShift(_) => Failure::Usage(error.to_string()),
-    })
+    Ok(with_warnings(client.plan_reset(partitions, to, current).await?))
 }
 
 /// What a file has for these partitions of a group, or for all if none are given.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use raftsman_client::Client;
 
-use super::{ClientProperties, block_on, broker_for_zookeeper, connect, servers};
+use super::{ClientProperties, block_on, broker_for_zookeeper, connect, servers, servers_or_variable};
 use crate::failure::Failure;
 
 /// How Kafka's tools find the cluster.
@@ -24,34 +24,44 @@ pub struct ConnectionArguments {
     /// Legacy flag; use --bootstrap-server.
     #[arg(long, value_name = "HOST:PORT", hide = true, global = true)]
     pub zookeeper: Option<String>,
-    /// The broker that stands in for `zookeeper`, once the user has been told of it.
+    /// The address from the environment, or the broker that stands in for `zookeeper`.
     #[arg(skip)]
-    pub local_broker: OnceLock<String>,
+    pub fallback: OnceLock<String>,
+    /// Whether `command_config` is a profile, which also configures the schema registry.
+    #[arg(skip)]
+    pub is_profile: bool,
 }
 
 impl ConnectionArguments {
+    /// Whether a flag names the cluster.
+    pub fn has_address(&self) -> bool {
+        self.bootstrap_server.is_some() || self.bootstrap_controller.is_some() || self.zookeeper.is_some()
+    }
+
     /// The address of the cluster.
     ///
     /// # Errors
     /// There is none, or only an address of controllers or of a ZooKeeper on another machine.
     pub fn bootstrap_server(&self) -> Result<&str, Failure> {
-        let words = match (&self.bootstrap_server, &self.bootstrap_controller, &self.zookeeper) {
-            (Some(servers), _, _) => return Ok(servers),
-            (None, Some(_), _) => {
-                "--bootstrap-controller: controllers do not support this tool; name a broker with --bootstrap-server"
-            }
-            (None, None, Some(zookeeper)) => {
-                if let Some(broker) = self.local_broker.get() {
-                    return Ok(broker);
-                }
-                let broker = broker_for_zookeeper(zookeeper)?;
-                return Ok(self.local_broker.get_or_init(|| broker));
-            }
-            (None, None, None) => {
-                "Missing required argument \"[bootstrap-server]\": name a broker, as --bootstrap-server localhost:9092 does"
-            }
-        };
-        Err(Failure::Usage(words.to_owned()))
+        if let Some(servers) = self.bootstrap_server.as_ref().or(self.fallback.get()) {
+            return Ok(servers);
+        }
+        if self.bootstrap_controller.is_some() {
+            let words =
+                "--bootstrap-controller: controllers do not support this tool; name a broker with --bootstrap-server";
+            return Err(Failure::Usage(words.to_owned()));
+        }
+        let servers = self.zookeeper.as_deref().map_or_else(|| servers_or_variable(None), broker_for_zookeeper)?;
+        Ok(self.fallback.get_or_init(|| servers))
+    }
+
+    /// Reads `command_config`.
+    pub fn properties(&self) -> Result<ClientProperties, Failure> {
+        let properties = ClientProperties::read(self.command_config.as_deref(), &[])?;
+        if self.is_profile {
+            properties.ignore_registry_keys();
+        }
+        Ok(properties)
     }
 
     /// The addresses for a tool that can ask controllers, too (KIP-919), and whether they are those
@@ -89,7 +99,7 @@ impl ConnectionArguments {
         work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let (servers, at_controllers) = self.servers()?;
-        let properties = ClientProperties::read(self.command_config.as_deref(), &[])?;
+        let properties = self.properties()?;
         let mut options = properties.client_options(client_id)?;
         // `add-controller` is given a node's own file, whose settings are not meant for the tool.
         if properties.get("node.id").is_none() {

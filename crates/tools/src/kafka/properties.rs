@@ -123,6 +123,13 @@ impl Properties {
         )
     }
 
+    /// Exempts the keys of the schema registry's client from the warning about unused keys.
+    pub fn ignore_registry_keys(&self) {
+        let keys =
+            self.values.keys().filter(|key| key.starts_with("schema.registry.") || key.starts_with("basic.auth."));
+        self.asked.borrow_mut().extend(keys.cloned());
+    }
+
     /// The properties that the tool has asked for.
     pub fn used(&self) -> BTreeMap<String, String> {
         let used = self.values.iter().filter(|(key, _)| self.asked.borrow().contains(*key));

@@ -1,3 +1,29 @@
+use crate::failure::Failure;
+
+pub const SERVERS_VARIABLE: &str = "KAFKA_BOOTSTRAP_SERVERS";
+
+/// An environment variable, unless it is blank.
+pub fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.trim().is_empty())
+}
+
+/// The addresses that a tool was given, or else those in the environment.
+pub fn servers_or_variable(given: Option<&str>) -> Result<String, Failure> {
+    match (given, variable(SERVERS_VARIABLE)) {
+        (Some(given), _) => Ok(given.to_owned()),
+        (None, Some(text)) => servers_in(SERVERS_VARIABLE, &text),
+        (None, None) => Err(Failure::Usage(format!(
+            "Missing required argument \"[bootstrap-server]\": name a broker, as --bootstrap-server localhost:9092 \
+             does, or set {SERVERS_VARIABLE}"
+        ))),
+    }
+}
+
+/// Like [`servers`], with an error that names the source of the text.
+pub fn servers_in(source: &str, text: &str) -> Result<String, Failure> {
+    servers(text).map_err(|why| Failure::Usage(format!("{source}: {why}")))
+}
+
 /// Reads the addresses of a cluster as people copy them: with `http://` or a listener's name in front, a slash behind, and
 /// commas, semicolons or blanks between.
 ///

@@ -12,7 +12,7 @@ use super::metrics::print_metrics;
 use crate::failure::Failure;
 use crate::kafka::{
     ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, connect, raw_key_value,
-    report_unreachable,
+    report_unreachable, servers_or_variable,
 };
 use crate::output::{complain, say};
 use crate::signals::EndSignals;
@@ -26,7 +26,6 @@ const HEADER: &str = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.s
 pub struct ConsumerPerformanceArguments {
     /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
-    #[arg(required_unless_present = "zookeeper")]
     bootstrap_server: Option<String>,
     /// Legacy flag; use --bootstrap-server.
     #[arg(long, value_name = "HOST:PORT", hide = true)]
@@ -108,9 +107,9 @@ struct Progress {
 /// # Errors
 /// The cluster cannot be reached, or no topic matches.
 pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure> {
-    let servers = match &arguments.bootstrap_server {
-        Some(servers) => servers.clone(),
-        None => broker_for_zookeeper(arguments.zookeeper.as_deref().unwrap_or_default())?,
+    let servers = match (&arguments.bootstrap_server, &arguments.zookeeper) {
+        (None, Some(zookeeper)) => broker_for_zookeeper(zookeeper)?,
+        (given, _) => servers_or_variable(given.as_deref())?,
     };
     let properties = arguments.client_properties()?;
     if !arguments.hide_header {

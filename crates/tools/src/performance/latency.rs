@@ -9,7 +9,7 @@ use raftsman_types::TopicPartition;
 use super::payload::Payload;
 use super::statistics::percentile;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, connect, log_offsets};
+use crate::kafka::{ClientProperties, block_on, connect, log_offsets, servers_or_variable};
 use crate::output::say;
 
 /// A record that does not arrive by then is lost.
@@ -83,7 +83,7 @@ impl LatencyArguments {
             self.num_records.map(Ok).or_else(|| value(2).map(number)).ok_or_else(missing("num-records"))??;
         let size = self.record_size.map(|size| Ok(size as u64)).or_else(|| value(4).map(number));
         Ok((
-            self.bootstrap_server.clone().or_else(|| value(0)).ok_or_else(missing("bootstrap-server"))?,
+            servers_or_variable(self.bootstrap_server.clone().or_else(|| value(0)).as_deref())?,
             self.topic.clone().or_else(|| value(1)).ok_or_else(missing("topic"))?,
             records,
             self.producer_acks.clone().or_else(|| value(3)).ok_or_else(missing("producer-acks"))?,

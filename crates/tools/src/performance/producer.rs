@@ -17,7 +17,7 @@ use super::pace::Pace;
 use super::payload::{KeyDistribution, Payload};
 use super::statistics::Statistics;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, connect, raw_key_value, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, raw_key_value, report_unreachable, servers_or_variable};
 use crate::output::{complain, say};
 use crate::signals::EndSignals;
 
@@ -100,8 +100,7 @@ impl ProducerPerformanceArguments {
 pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure> {
     let properties = ClientProperties::read(arguments.command_config.as_deref(), &arguments.command_property)?;
     let servers = arguments.bootstrap_server.as_deref().or(properties.get("bootstrap.servers"));
-    let servers =
-        servers.ok_or_else(|| Failure::Usage("--bootstrap-server or bootstrap.servers is needed".to_owned()))?;
+    let servers = &servers_or_variable(servers)?;
     if arguments.warmup_records >= arguments.num_records {
         return Err(Failure::Usage("--warmup-records must be less than --num-records".to_owned()));
     }

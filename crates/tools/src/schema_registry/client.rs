@@ -91,6 +91,12 @@ impl RegistryClient {
         Ok(RegistryClient { servers: Servers::new(properties)? })
     }
 
+    /// The ID of the Kafka cluster that stores the schemas.
+    pub async fn cluster_id(&self) -> Result<Option<String>, RegistryError> {
+        let response = self.servers.ask("/v1/metadata/id", None).await?;
+        Ok(response["scope"]["clusters"]["kafka-cluster"].as_str().map(str::to_owned))
+    }
+
     pub async fn subjects(&self) -> Result<Vec<String>, RegistryError> {
         let response = self.servers.ask("/subjects", None).await?;
         serde_json::from_value(response).map_err(|_| lacks("a list of subjects"))

@@ -15,7 +15,7 @@ use raftsman_schemas::{Format, MAX_SCHEMA_BYTES};
 use raftsman_settings::syntax::encoding::decode;
 
 pub use client::{Definition, LATEST, RegistryClient, Stored};
-pub use servers::{RegistryError, URL};
+pub use servers::{RegistryError, URL, inherit_sasl_credentials};
 
 use crate::failure::Failure;
 

@@ -186,6 +186,15 @@ fn tls_properties(properties: &Properties) -> Result<BTreeMap<&'static str, Stri
     Ok(values)
 }
 
+/// Uses the SASL user and password for the registry, if there are any and the registry has no credentials.
+pub fn inherit_sasl_credentials(properties: &mut Properties) {
+    let mut inheriting = properties.clone();
+    inheriting.set_default(SOURCE, "SASL_INHERIT");
+    if matches!(auth(properties), Ok(None)) && auth(&inheriting).is_ok() {
+        *properties = inheriting;
+    }
+}
+
 /// `USER:PASSWORD` for all URLs. Errors quote neither.
 fn auth(properties: &Properties) -> Result<Option<String>, Failure> {
     let value = |key: &str| properties.resolved(&prefixed_if_given(properties, key));

@@ -5,7 +5,7 @@ use raftsman_client::OffsetAt;
 
 use crate::consumer_groups::{Target, duration, time};
 use crate::failure::Failure;
-use crate::kafka::ConnectionArguments;
+use crate::kafka::{ConnectionArguments, SERVERS_VARIABLE, variable};
 
 /// The flags of kafka-streams-application-reset.sh.
 #[derive(Debug, Clone, Default, Args)]
@@ -59,8 +59,8 @@ impl StreamsResetArguments {
     /// Where the cluster is.
     pub fn connection(&self) -> ConnectionArguments {
         let mut connection = self.connection.clone();
-        if connection.zookeeper.is_none() && connection.bootstrap_controller.is_none() {
-            connection.bootstrap_server.get_or_insert_with(|| "localhost:9092".to_owned());
+        if !connection.has_address() && variable(SERVERS_VARIABLE).is_none() {
+            connection.bootstrap_server = Some("localhost:9092".to_owned());
         }
         connection
     }

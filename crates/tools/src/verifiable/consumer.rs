@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::print_event;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, connect, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, report_unreachable, servers_or_variable};
 use crate::signals::EndSignals;
 
 const POLL: Duration = Duration::from_millis(200);
@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(200);
 pub struct VerifiableConsumerArguments {
     /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
-    bootstrap_server: String,
+    bootstrap_server: Option<String>,
     /// The topic to read.
     #[arg(long)]
     topic: String,
@@ -64,6 +64,7 @@ pub struct VerifiableConsumerArguments {
 /// # Errors
 /// The cluster cannot be reached, or another try does not help.
 pub fn run(arguments: &VerifiableConsumerArguments) -> Result<ExitCode, Failure> {
+    let servers = servers_or_variable(arguments.bootstrap_server.as_deref())?;
     let mut properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
     properties.set("group.id", Some(&arguments.group_id));
     properties.set("group.instance.id", arguments.group_instance_id.as_ref());
@@ -77,7 +78,7 @@ pub fn run(arguments: &VerifiableConsumerArguments) -> Result<ExitCode, Failure>
     let (group, options) = (properties.group_options()?, properties.consumer_options()?);
     properties.warn_of_unused("the consumer");
     block_on(async {
-        let client = connect(&arguments.bootstrap_server, client).await?;
+        let client = connect(&servers, client).await?;
         report_unreachable(&client);
         let mut consumer = GroupConsumer::new(client, vec![arguments.topic.as_str().into()], group, options);
         print_event("startup_complete", &[]);

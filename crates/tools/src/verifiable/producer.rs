@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 use super::print_event;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, connect, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, connect, report_unreachable, servers_or_variable};
 use crate::performance::Pace;
 use crate::signals::EndSignals;
 
@@ -24,7 +24,7 @@ const UNSETTLED: usize = 10_000;
 pub struct VerifiableProducerArguments {
     /// Brokers to connect to, as a comma-separated list of host:port.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
-    bootstrap_server: String,
+    bootstrap_server: Option<String>,
     /// The topic to write to.
     #[arg(long)]
     topic: String,
@@ -56,13 +56,14 @@ pub struct VerifiableProducerArguments {
 /// # Errors
 /// The cluster cannot be reached, or a property is not allowed.
 pub fn run(arguments: &VerifiableProducerArguments) -> Result<ExitCode, Failure> {
+    let servers = servers_or_variable(arguments.bootstrap_server.as_deref())?;
     let mut properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
     properties.set("acks", arguments.acks.as_ref());
     let (client, options) = properties.producer_options("verifiable-producer")?;
     properties.reject_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
-        let client = connect(&arguments.bootstrap_server, client).await?;
+        let client = connect(&servers, client).await?;
         report_unreachable(&client);
         let producer = Producer::new(client, options);
         print_event("startup_complete", &[]);

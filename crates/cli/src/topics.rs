@@ -1,4 +1,4 @@
-//! `raftsman topics`: lists and recovers deleted topics.
+//! `raftsman topics`: lists and recovers deleted topics, and passes the other actions to `raftsman-tools`.
 
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
@@ -9,10 +9,14 @@ use raftsman_metadata::TopicSource;
 use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
 };
+use raftsman_tools::addressing::ClusterArguments;
+use raftsman_tools::dialog::Format;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{ConnectionArguments, Table, TableStyle, describe_unserved};
+use raftsman_tools::kafka::{Table, TableStyle, describe_unserved};
 use raftsman_tools::output::say;
+use raftsman_tools::short;
 use raftsman_types::{TopicId, TopicPartition, Uuid, WallTime};
+use serde_json::{Value, json};
 
 use crate::units::span;
 
@@ -21,16 +25,26 @@ const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Args)]
-#[command(after_help = "kafka-topics creates, describes and deletes topics.")]
+#[command(after_help = "Examples:
+  raftsman topics create orders -p 6 -r 3
+  raftsman topics list --json
+  raftsman topics describe orders
+  raftsman topics alter orders -c retention.ms=86400000
+  raftsman topics delete orders
+  raftsman topics undelete orders")]
 pub struct Arguments {
-    #[command(flatten)]
-    connection: ConnectionArguments,
     #[command(subcommand)]
     action: Action,
+    #[command(flatten)]
+    format: Format,
+    #[command(flatten, next_help_heading = "Connection")]
+    cluster: ClusterArguments,
 }
 
 #[derive(Debug, Subcommand)]
 enum Action {
+    #[command(flatten)]
+    Live(short::topics::Action),
     /// List the deleted topics that can be recovered.
     Deleted,
     /// Recover a deleted topic with its records and settings.
@@ -56,19 +70,35 @@ struct DeletedTopic {
     expires_ms: i64,
 }
 
-pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
-    arguments.connection.bootstrap_server()?;
-    arguments.connection.run("admin", async |client| {
+pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
+    let target = cluster.resolve()?;
+    target.connection.bootstrap_server()?;
+    if let Action::Live(action) = action {
+        return short::topics::run(action, &target, *format).map(|()| ExitCode::SUCCESS);
+    }
+    target.connection.run("admin", async |client| {
         let deleted = deleted_topics(&client).await?;
-        match &arguments.action {
-            Action::Deleted if deleted.is_empty() => say!("There is no deleted topic that can be brought back."),
-            Action::Deleted => table(deleted.iter()).print(),
+        match action {
             Action::Undelete { name, new_name, topic_id } => {
                 let topic = choose(&deleted, name, topic_id.as_deref())?;
-                undelete(&client, topic, new_name.as_ref().unwrap_or(name)).await?;
+                undelete(&client, topic, new_name.as_ref().unwrap_or(name), *format).await?;
             }
+            _ if format.json => say!("{}", deleted.iter().map(to_json).collect::<Value>()),
+            _ if deleted.is_empty() => say!("There is no deleted topic that can be brought back."),
+            _ => table(deleted.iter()).print(),
         }
         Ok(ExitCode::SUCCESS)
+    })
+}
+
+fn to_json(topic: &DeletedTopic) -> Value {
+    json!({
+        "topic": topic.name,
+        "id": topic.id.to_string(),
+        "partition_count": topic.partitions,
+        "lost_partitions": topic.lost,
+        "deleted_ms": topic.deleted_ms,
+        "expires_ms": topic.expires_ms,
     })
 }
 
@@ -140,7 +170,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
     }
 }
 
-async fn undelete(client: &Client, topic: &DeletedTopic, name: &str) -> Result<(), Failure> {
+async fn undelete(client: &Client, topic: &DeletedTopic, name: &str, format: Format) -> Result<(), Failure> {
     let configs = TopicSource::Deleted(topic.id).to_entries().into_iter().collect();
     client.create_topic(&NewTopic { name: name.to_owned(), configs, ..NewTopic::default() }, false).await?;
     // A broker may have given up its files a moment ago. It then never serves an empty partition.
@@ -150,6 +180,10 @@ async fn undelete(client: &Client, topic: &DeletedTopic, name: &str) -> Result<(
             "topic {name} exists again, but no broker serves {unserved}. Those that stay without a leader have lost their \
              records: kafka-topics --describe --unavailable-partitions shows them"
         )));
+    }
+    if format.json {
+        format.done("Undeleted", "topic", name);
+        return Ok(());
     }
     say!("Topic {name} is back, with {} partitions. Its consumer groups have no committed offsets.", topic.partitions);
     Ok(())

@@ -1,0 +1,115 @@
+//! Finds the schema registry of a cluster.
+
+use std::net::IpAddr;
+
+use futures::future::join_all;
+use raftsman_client::Client;
+use raftsman_net::join_host_port;
+use raftsman_settings::node;
+
+use super::{Origin, Target};
+use crate::failure::Failure;
+use crate::kafka::{Properties, read_values};
+use crate::schema_registry::{RegistryClient, URL, inherit_sasl_credentials};
+
+impl Target {
+    /// The registry that `url`, the properties or the environment name, or else the one that the
+    /// brokers serve. `None` if there is none. Connects to the brokers only if necessary.
+    pub async fn registry(
+        &self,
+        url: Option<&str>,
+        single: &[(String, String)],
+        client: Option<&Client>,
+    ) -> Result<Option<RegistryClient>, Failure> {
+        let is_named = url.is_some() || self.registry_variable.is_some() || single.iter().any(|(key, _)| key == URL);
+        // The credentials of a profile are not meant for another registry.
+        let skips_profile = is_named && self.origin == Origin::SelectedProfile && self.connection.is_profile;
+        let file = self.connection.command_config.as_deref().filter(|_| !skips_profile);
+        let mut properties = Properties::new(read_values(file, single)?);
+        properties.set(URL, url);
+        if let Some(url) = &self.registry_variable {
+            properties.set_default(URL, url);
+        }
+        match properties.get(URL) {
+            Some("none") => return Ok(None),
+            Some(_) => return RegistryClient::new(&properties).map(Some),
+            None => {}
+        }
+        let client = match client {
+            Some(client) => client.clone(),
+            None => self.connect(self.properties(single)?.client_options("raftsman-admin")?).await?,
+        };
+        discover(&client, properties).await.map_err(|why| {
+            Failure::Message(format!(
+                "cannot find the cluster's schema registry: {why}\nAdd --registry URL, or --registry none if there is \
+                 no registry. `raftsman profile create` takes the same flag."
+            ))
+        })
+    }
+}
+
+async fn discover(client: &Client, mut properties: Properties) -> Result<Option<RegistryClient>, Failure> {
+    let urls = listener_urls(client).await?;
+    if urls.is_empty() {
+        return Ok(None);
+    }
+    properties.set(URL, Some(urls.join(",")));
+    // Unlike SCRAM, Basic authentication reveals the password to the network.
+    if urls.iter().all(|url| url.starts_with("https://")) {
+        inherit_sasl_credentials(&mut properties);
+    }
+    let registry = RegistryClient::new(&properties)?;
+    // Behind a port mapping, the listener's port can lead to another registry, whose schema IDs differ.
+    if registry.cluster_id().await? != client.metadata().cluster_id {
+        return Err(Failure::Message(format!("the registry at {} belongs to another cluster", urls.join(","))));
+    }
+    Ok(Some(registry))
+}
+
+/// Empty only if every broker reports that it has no registry.
+async fn listener_urls(client: &Client) -> Result<Vec<String>, Failure> {
+    let metadata = client.metadata();
+    let has_tls = client.options().security.tls().is_some();
+    let key = node::SCHEMA_REGISTRY_LISTENER.name();
+    let responses = join_all(metadata.brokers.keys().map(|id| client.broker_config(*id, key))).await;
+    let mut urls = Vec::new();
+    let mut failure = None;
+    for (broker, response) in metadata.brokers.values().zip(responses) {
+        match response {
+            Ok(listener) => urls.extend(listener.and_then(|listener| url_of(&listener, &broker.host, has_tls))),
+            Err(error) => failure = Some(error),
+        }
+    }
+    match failure {
+        Some(error) if urls.is_empty() => Err(error.into()),
+        _ => Ok(urls),
+    }
+}
+
+/// `None` for a listener that is turned off.
+fn url_of(listener: &str, broker_host: &str, has_tls: bool) -> Option<String> {
+    let (scheme, address) = listener.split_once("://").unwrap_or((if has_tls { "https" } else { "http" }, listener));
+    let (host, port) = address.trim_end_matches('/').rsplit_once(':')?;
+    let host = host.trim_matches(['[', ']']);
+    let is_relative = matches!(host, "" | "localhost")
+        || host.parse().is_ok_and(|address: IpAddr| address.is_unspecified() || address.is_loopback());
+    Some(format!("{scheme}://{}", join_host_port(if is_relative { broker_host } else { host }, port.parse().ok()?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listener_is_reached_at_its_brokers_host() {
+        for (listener, has_tls, expected) in [
+            ("0.0.0.0:8081", false, Some("http://broker:8081")),
+            ("[::]:8081", true, Some("https://broker:8081")),
+            ("127.0.0.1:8081", false, Some("http://broker:8081")),
+            ("https://registry:1/", false, Some("https://registry:1")),
+            ("none", false, None),
+        ] {
+            assert_eq!(url_of(listener, "broker", has_tls).as_deref(), expected, "{listener}");
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! `raftsman topics`, except for the actions on deleted topics.
+
+use clap::{ArgGroup, Args, Subcommand};
+use raftsman_client::{Client, ConfigChange, ConfigResource, ConfigSource, NewTopic, ResourceKind, TopicMetadata};
+use raftsman_types::{ErrorCode, TopicPartition};
+use serde_json::{Value, json};
+
+use super::{LogRanges, find_topic};
+use crate::addressing::Target;
+use crate::dialog::{Format, confirm};
+use crate::failure::Failure;
+use crate::kafka::{block_on, key_value};
+use crate::output::complain;
+
+const SUMMARY: [&str; 5] = ["TOPIC", "PARTITION-COUNT", "REPLICATION-FACTOR", "UNDER-REPLICATED", "OFFLINE"];
+
+#[derive(Debug, Subcommand)]
+pub enum Action {
+    /// List topics.
+    #[command(alias = "ls")]
+    List {
+        /// Include internal topics.
+        #[arg(short, long)]
+        all: bool,
+    },
+    /// Create topics.
+    Create(Create),
+    /// Show a topic's partitions, offsets and settings.
+    Describe {
+        topic: String,
+        /// Include settings that have their default values.
+        #[arg(short, long)]
+        all: bool,
+    },
+    /// Change a topic's settings, or add partitions.
+    Alter(Alter),
+    /// Delete topics.
+    Delete {
+        #[arg(required = true, value_name = "TOPIC")]
+        topics: Vec<String>,
+        /// Do not ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct Create {
+    #[arg(required = true, value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Number of partitions. By default, the cluster's num.partitions.
+    #[arg(short, long, value_name = "COUNT")]
+    partitions: Option<i32>,
+    /// Number of replicas. By default, the cluster's default.replication.factor.
+    #[arg(short, long, alias = "replicas", value_name = "COUNT")]
+    replication_factor: Option<i16>,
+    /// A topic setting, such as cleanup.policy=compact; may be repeated.
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
+    config: Vec<(String, String)>,
+    /// Succeed if the topic exists, and leave it unchanged.
+    #[arg(long)]
+    if_not_exists: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("change").required(true).multiple(true))]
+pub struct Alter {
+    topic: String,
+    /// The new number of partitions, which can only grow.
+    #[arg(short, long, value_name = "COUNT", group = "change")]
+    partitions: Option<i32>,
+    /// Set a topic setting; may be repeated.
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value, group = "change")]
+    config: Vec<(String, String)>,
+    /// Return a setting to its default; may be repeated.
+    #[arg(long, value_name = "KEY", group = "change")]
+    delete_config: Vec<String>,
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failure> {
+    block_on(async {
+        let client = &target.admin().await?;
+        let servers = target.connection.bootstrap_server()?;
+        match action {
+            Action::List { all } => list(client, *all, format).await,
+            Action::Create(arguments) => create(client, arguments, format).await,
+            Action::Describe { topic, all } => describe(client, topic, *all, format).await,
+            Action::Alter(arguments) => alter(client, arguments, servers, format).await,
+            Action::Delete { topics, yes } => {
+                for topic in topics {
+                    find_topic(client, topic).await?;
+                }
+                confirm(*yes, &format!("Delete {} with all records from {servers}", topics.join(", ")))?;
+                for topic in topics {
+                    client.delete_topic(topic).await?;
+                    format.done("Deleted", "topic", topic);
+                }
+                Ok(())
+            }
+        }
+    })
+}
+
+fn summary(name: &str, topic: &TopicMetadata) -> Value {
+    json!({
+        "topic": name,
+        "id": topic.id.to_string(),
+        "partition_count": topic.partitions.len(),
+        "replication_factor": topic.partitions.iter().map(|it| it.replicas.len()).min(),
+        "under_replicated": topic.partitions.iter().filter(|it| it.isr.len() < it.replicas.len()).count(),
+        "offline": topic.partitions.iter().filter(|it| it.leader.is_none()).count(),
+    })
+}
+
+async fn list(client: &Client, shows_all: bool, format: Format) -> Result<(), Failure> {
+    let mut topics = client.describe_topics(None).await?.topics;
+    topics.retain(|name, topic| shows_all || !(topic.is_internal || &**name == raftsman_schemas::registry::TOPIC));
+    format.rows(&SUMMARY, &Vec::from_iter(topics.iter().map(|(name, topic)| summary(name, topic))));
+    Ok(())
+}
+
+async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(), Failure> {
+    for name in &arguments.topics {
+        let topic = NewTopic {
+            name: name.clone(),
+            partitions: arguments.partitions,
+            replication_factor: arguments.replication_factor,
+            configs: arguments.config.iter().cloned().collect(),
+            ..NewTopic::default()
+        };
+        let result = match client.create_topic(&topic, false).await {
+            Err(error) if arguments.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => "Kept",
+            created => created.map(|()| "Created")?,
+        };
+        format.done(result, "topic", name);
+    }
+    Ok(())
+}
+
+fn resource(topic: &str) -> ConfigResource {
+    ConfigResource { kind: ResourceKind::Topic, name: topic.to_owned() }
+}
+
+async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) -> Result<(), Failure> {
+    let topic = find_topic(client, name).await?;
+    let at = |partition| TopicPartition { topic: name.into(), partition };
+    let ranges = LogRanges::ask(client, topic.partitions.iter().map(|it| at(it.index)).collect()).await?;
+    let partitions = topic.partitions.iter().map(|partition| {
+        json!({
+            "partition": partition.index,
+            "leader": partition.leader,
+            "replicas": partition.replicas,
+            "isr": partition.isr,
+            "start_offset": ranges.starts.get(&at(partition.index)),
+            "end_offset": ranges.ends.get(&at(partition.index)),
+        })
+    });
+    let mut described = summary(name, &topic);
+    described["partitions"] = partitions.collect();
+    described["settings"] = match client.describe_configs(&resource(name)).await {
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+            complain!("WARN the settings are not shown, because they need the permission DescribeConfigs");
+            Value::Null
+        }
+        entries => {
+            let shown = entries?.into_iter().filter(|entry| shows_all || entry.source != ConfigSource::DEFAULT);
+            shown.map(|it| json!({ "setting": it.name, "value": it.value, "source": it.source.name() })).collect()
+        }
+    };
+    let sections = [
+        ("partitions", &["PARTITION", "LEADER", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET"][..]),
+        ("settings", &["SETTING", "VALUE", "SOURCE"]),
+    ];
+    format.sections(&described, &SUMMARY, &sections);
+    ranges.check_complete()
+}
+
+async fn alter(client: &Client, arguments: &Alter, servers: &str, format: Format) -> Result<(), Failure> {
+    let name = &arguments.topic;
+    let present = i32::try_from(find_topic(client, name).await?.partitions.len()).unwrap_or(i32::MAX);
+    let count = arguments.partitions.unwrap_or(present);
+    if count < present {
+        return Err(Failure::Usage(format!("topic {name} has {present} partitions, and their number can only grow")));
+    }
+    if count > present {
+        confirm(arguments.yes, &format!("Keys will map to other partitions. Add partitions to {name} on {servers}"))?;
+    }
+    let mut keys = arguments.config.iter().map(|(key, _)| key).chain(&arguments.delete_config);
+    if let Some(key) = keys.find(|key| key.starts_with("retention.") || *key == "cleanup.policy") {
+        confirm(arguments.yes, &format!("This can delete records. Change {key} of {name} on {servers}"))?;
+    }
+    let set = arguments.config.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
+    let changes = Vec::from_iter(set.chain(arguments.delete_config.iter().cloned().map(ConfigChange::Delete)));
+    if !changes.is_empty() {
+        client.alter_configs(&resource(name), &changes).await?;
+    }
+    if count > present {
+        let done = if changes.is_empty() { "" } else { "the settings were changed, but " };
+        let added = client.create_partitions(name, count).await;
+        added.map_err(|error| Failure::Message(format!("{done}adding partitions failed: {error}")))?;
+    }
+    format.done("Altered", "topic", name);
+    Ok(())
+}
