@@ -1,10 +1,16 @@
+export type Settings = Record<string, string | number | boolean> | Map<string, string | number | boolean>;
+
 export interface ClusterOptions {
   /** The number of nodes. The default is 3. */
   nodes?: number;
   /** Partition counts by topic name, or a list of names. */
   topics?: Record<string, number> | Map<string, number> | string[] | Set<string>;
+  /** The settings of topics in `topics`, by topic name. */
+  topicConfigs?: Record<string, Settings> | Map<string, Settings>;
+  /** The lowest node ID. The default is 1. */
+  firstNodeId?: number;
   /** Broker settings. */
-  overrides?: Record<string, string | number | boolean> | Map<string, string | number | boolean>;
+  overrides?: Settings;
   /** Enables TLS, SASL and ACLs. */
   secure?: boolean;
   /** The client port of the first node. The default is a free port. */
@@ -42,10 +48,12 @@ export interface Cluster {
   readonly consoleUrl: string | null;
   readonly directory: string;
   readonly nodes: Node[];
-  /** Returns the node with this ID. IDs start at 1. */
+  /** Returns the node with this ID. By default, IDs start at 1. */
   node(id: number): Node;
   /** Returns the leader of a partition. Waits for a failover that is in progress. */
   leader(topic: string, partition?: number): Promise<Node>;
+  /** Returns the last lines of each node's log, by default 200. Call it before `close`. */
+  logs(lines?: number): string;
   /** Ends the nodes and removes their files. */
   close(): Promise<void>;
 }
@@ -55,3 +63,6 @@ export class ClusterError extends Error {}
 
 /** Starts a cluster, which ends with `close` or with this process. */
 export function startCluster(options?: ClusterOptions): Promise<Cluster>;
+
+/** Runs `test` with a new cluster, and closes the cluster. If `test` throws, prints the nodes' logs first. */
+export function withCluster<T>(options: ClusterOptions, test: (cluster: Cluster) => T | Promise<T>): Promise<T>;

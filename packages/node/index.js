@@ -2,12 +2,14 @@
 "use strict";
 
 const { spawn } = require("node:child_process");
+const { readFileSync } = require("node:fs");
 const { createInterface } = require("node:readline");
 const { types } = require("node:util");
 
 /** @import { Cluster, ClusterOptions, Node } from "./index.d.ts" */
 
 const PLATFORM_PACKAGE = `raftsman-${process.platform}-${process.arch}`;
+const OPTIONS = ["nodes", "topics", "topicConfigs", "overrides", "secure", "basePort", "firstNodeId"];
 
 class ClusterError extends Error {
   name = "ClusterError";
@@ -95,21 +97,41 @@ function nodeOf(connection, { id, address, log, schema_registry_url, health_url 
   return { id, address, log, ...urls, kill, stop, pause, resume, start };
 }
 
+/** @param {Node} node @param {number} lines @returns {string} */
+function logOf({ id, address, log }, lines) {
+  const title = `--- node ${id} at ${address} ---\n`;
+  try {
+    const all = readFileSync(log, "utf8").split(/^/m);
+    return title + all.slice(Math.max(0, all.length - lines)).join("");
+  } catch (error) {
+    return `${title}cannot read the log: ${error}\n`;
+  }
+}
+
+/** @param {object} values @returns {[unknown, any][]} */
+function pairsOf(values) {
+  return types.isMap(values) ? [...values] : Object.entries(values);
+}
+
 /** @param {object} values @param {string} separator @returns {string[]} */
 function entriesOf(values, separator) {
-  const entries = types.isMap(values) ? [...values] : Object.entries(values);
-  return entries.map(([key, value]) => `${key}${separator}${value}`);
+  return pairsOf(values).map(([key, value]) => `${key}${separator}${value}`);
 }
 
 /** @param {ClusterOptions} options @returns {string[]} */
-function flagsOf({ nodes = 3, topics = [], overrides = {}, secure = false, basePort, ...others }) {
-  const [unknown] = Object.keys(others);
-  if (unknown) throw new ClusterError(`unknown option ${unknown}; use nodes, topics, overrides, secure or basePort`);
+function flagsOf(options) {
+  const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
+  if (unknown) throw new ClusterError(`unknown option ${unknown}; use ${OPTIONS.join(", ")}`);
+  const { nodes = 3, topics = [], topicConfigs = {}, overrides = {}, secure = false, basePort, firstNodeId } = options;
   const isList = typeof topics === "string" || Array.isArray(topics) || types.isSet(topics);
   const names = isList ? [...(typeof topics === "string" ? [topics] : topics)] : entriesOf(topics, ":");
   return [
     `--nodes=${nodes}`,
     ...names.map((topic) => `--topic=${topic}`),
+    ...pairsOf(topicConfigs).flatMap(([topic, settings]) =>
+      entriesOf(settings, "=").map((setting) => `--topic-config=${topic}:${setting}`),
+    ),
+    ...(firstNodeId === undefined ? [] : [`--first-node-id=${firstNodeId}`]),
     ...entriesOf(overrides, "=").map((setting) => `--override=${setting}`),
     ...(secure ? ["--secure"] : []),
     ...(basePort === undefined ? [] : [`--base-port=${basePort}`]),
@@ -124,8 +146,9 @@ async function startCluster(options = {}) {
   const nodes = Array.from(description.nodes, (node) => nodeOf(connection, node));
   /** @param {number} id @returns {Node} */
   const node = (id) => {
-    if (!nodes[id - 1]) throw new ClusterError(`there is no node ${id}; the node IDs are 1 to ${nodes.length}`);
-    return nodes[id - 1];
+    const found = nodes[id - nodes[0].id];
+    if (found) return found;
+    throw new ClusterError(`there is no node ${id}; the node IDs are ${nodes[0].id} to ${nodes.at(-1)?.id}`);
   };
   return {
     bootstrapServers: description.bootstrap_servers,
@@ -138,8 +161,27 @@ async function startCluster(options = {}) {
     nodes,
     node,
     leader: async (topic, partition = 0) => node((await connection.request(`leader ${topic} ${partition}`)).node.id),
+    logs: (lines = 200) => nodes.map((node) => logOf(node, lines)).join(""),
     close: () => connection.close(),
   };
 }
 
-module.exports = { ClusterError, startCluster };
+/**
+ * @template T
+ * @param {ClusterOptions} options
+ * @param {(cluster: Cluster) => T | Promise<T>} test
+ * @returns {Promise<T>}
+ */
+async function withCluster(options, test) {
+  const cluster = await startCluster(options);
+  try {
+    return await test(cluster);
+  } catch (error) {
+    console.error(cluster.logs());
+    throw error;
+  } finally {
+    await cluster.close();
+  }
+}
+
+module.exports = { ClusterError, startCluster, withCluster };

@@ -128,7 +128,7 @@ fn a_secure_cluster_serves_its_administrator_only_and_stays_closed() {
 
     let run = |words: &[&str]| Command::new(raftsman_binary()).args(words).output().expect("the binary can be started");
     let (server, admin) = (format!("127.0.0.1:{port}"), format!("{directory}/secure/admin.properties"));
-    assert!(cluster.output().contains(&format!("--command-config {admin} --create")), "{}", cluster.output());
+    assert!(cluster.output().contains(&format!("--command-config {admin}\n")), "{}", cluster.output());
     let created =
         run(&["kafka-topics", "--bootstrap-server", &server, "--command-config", &admin, "--create", "--topic", "a"]);
     assert!(created.status.success(), "{created:?}");

@@ -88,6 +88,31 @@ fn a_leader_fails_over_and_returns_on_its_port() {
 }
 
 #[test]
+fn the_registry_url_survives_the_loss_of_any_node() {
+    let mut cluster = start("--first-node-id 0");
+    let registry = address(&cluster.description["schema_registry_url"]);
+    assert_eq!(http::get(registry, "/subjects"), "[]");
+    for line in ["kill 0", "start 0", "pause 1"] {
+        assert_eq!(cluster.request(line)["ok"], true, "{line}");
+        // The node responds to this request without waiting for a failover.
+        assert!(http::get(registry, "/schemas/types").contains("AVRO"), "{line}");
+    }
+}
+
+#[test]
+fn a_cluster_in_the_background_runs_until_a_signal_and_keeps_its_logs() {
+    let logs = TempDir::new().unwrap();
+    let (mut command, home) =
+        isolated("--nodes 1 --topic t --topic-config t:cleanup.policy=compact,delete --keep-logs");
+    let mut cluster = TemporaryCluster::start(command.arg(logs.path()).stdin(Stdio::null()));
+    let described = cluster.tools().run("topics", &["describe", "t"]);
+    signal_process(cluster.process.id(), Signal::TERM);
+    assert!(cluster.process.wait().unwrap().success() && is_empty(&home));
+    assert!(described.unwrap().contains("compact,delete"));
+    assert!(fs::read_to_string(logs.path().join("node-1.log")).unwrap().contains("node 1 starts"));
+}
+
+#[test]
 fn a_leader_request_names_a_missing_majority() {
     let mut cluster = start("--nodes 2 --topic orders");
     for line in ["kill 1", "kill 2", "start 1"] {
@@ -199,6 +224,7 @@ fn a_command_gets_the_addresses_and_determines_the_exit_code() {
         let (mut command, home) = isolated("--nodes 1 --topic orders --");
         let output = command.args(words).stdin(Stdio::null()).output().unwrap();
         assert_eq!((output.status.code(), &*String::from_utf8_lossy(&output.stdout)), (Some(code), printed));
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("--- node 1 at"), code != 127);
         assert!(is_empty(&home));
     }
     let words = ["cluster", "--temporary", "--nodes=1", "--", "sh", "-c", "echo started; exec sleep 600"];
@@ -246,6 +272,7 @@ fn a_bad_option_is_explained_and_leaves_nothing() {
         ("--topic a/b", "a/b"),
         ("--topic a:0", "at least one partition"),
         ("--topic a --topic a:2", "twice"),
+        ("--topic a --topic-config b:retention.ms=1", "add --topic b"),
         ("--dir data", "--dir"),
         (&format!("--base-port {port}"), "change --base-port"),
         (&format!("--override schema.registry.listener=localhost:{port}"), "change schema.registry.listener"),

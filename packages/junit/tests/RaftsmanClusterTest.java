@@ -57,6 +57,23 @@ class RaftsmanClusterTest {
         assertFalse(Files.exists(directory));
     }
 
+    @Test
+    void aSharedClusterOutlivesItsClass() {
+        try (RaftsmanCluster cluster = new RaftsmanCluster().withNodes(1).withFirstNodeId(0).shared()) {
+            cluster.withTopic("orders", 1).beforeAll(context("first"));
+            cluster.afterAll(context("first"));
+            assertEquals(cluster.node(0), cluster.leader("orders", 0));
+            assertTrue(cluster.logs().contains("node 0 starts"));
+        }
+    }
+
+    @Test
+    void topicSettingsReachTheCluster() {
+        RaftsmanCluster cluster = new RaftsmanCluster().withNodes(1).withTopic("orders", 1);
+        cluster.withTopicConfig("orders", "retention.ms", "long");
+        assertTrue(assertThrows(ClusterException.class, cluster::start).getMessage().contains("retention.ms"));
+    }
+
     private static ExtensionContext context(String id) {
         Class<?>[] types = {ExtensionContext.class};
         return (ExtensionContext) Proxy.newProxyInstance(types[0].getClassLoader(), types, (proxy, method, values) -> id);

@@ -2,7 +2,7 @@ const assert = require("node:assert/strict");
 const { spawnSync } = require("node:child_process");
 const { existsSync } = require("node:fs");
 const { test } = require("node:test");
-const { startCluster } = require("raftsman");
+const { startCluster, withCluster } = require("raftsman");
 
 test("a bad option is rejected with the program's message", async () => {
   await assert.rejects(startCluster({ overrides: { "num.partitions": "many" } }), /num.partitions.*many/);
@@ -24,6 +24,18 @@ test("concurrent requests get their own responses", async () => {
   await cluster.close();
   assert.ok(!existsSync(cluster.directory));
   await assert.rejects(cluster.node(1).start(), /closed/);
+});
+
+test("topic settings reach the cluster", async () => {
+  const topicConfigs = { orders: { "retention.ms": "long" } };
+  await assert.rejects(startCluster({ nodes: 1, topics: ["orders"], topicConfigs }), /retention.ms/);
+});
+
+test("a failed test prints the logs", async (t) => {
+  const printed = t.mock.method(console, "error", () => {});
+  const failing = withCluster({ nodes: 1, firstNodeId: 0 }, (cluster) => cluster.node(cluster.node(0).id + 1));
+  await assert.rejects(failing, /no node 1; the node IDs are 0 to 0/);
+  assert.match(printed.mock.calls[0].arguments[0], /node 0 starts/);
 });
 
 function startInOtherProcess(variables) {

@@ -66,6 +66,7 @@ class Cluster:
 
     `topics` maps names to partition counts, or lists names. `overrides` holds broker settings.
     `secure` enables TLS, SASL and ACLs. `base_port` fixes the client ports.
+    `topic_configs` maps names in `topics` to their settings. `first_node_id` is the lowest node ID.
     """
 
     def __init__(
@@ -76,6 +77,8 @@ class Cluster:
         overrides: Mapping[str, object] | None = None,
         secure: bool = False,
         base_port: int | None = None,
+        topic_configs: Mapping[str, Mapping[str, object]] | None = None,
+        first_node_id: int | None = None,
     ) -> None:
         if isinstance(topics, Mapping):
             topics = [f"{name}:{partitions}" for name, partitions in topics.items()]
@@ -84,6 +87,9 @@ class Cluster:
         command += [f"--override={key}={_setting(value)}" for key, value in (overrides or {}).items()]
         command += ["--secure"] if secure else []
         command += [] if base_port is None else [f"--base-port={base_port}"]
+        command += [] if first_node_id is None else [f"--first-node-id={first_node_id}"]
+        for topic, settings in (topic_configs or {}).items():
+            command += [f"--topic-config={topic}:{key}={_setting(value)}" for key, value in settings.items()]
         try:
             # In its own session, the cluster survives a Ctrl-C in a debugger or notebook.
             self._process = Popen(command, bufsize=0, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=True)
@@ -109,10 +115,11 @@ class Cluster:
         self.nodes = [Node(self, node) for node in description["nodes"]]
 
     def node(self, node_id: int) -> Node:
-        """Return the node with this ID. IDs start at 1."""
-        if not 1 <= node_id <= len(self.nodes):
-            raise ClusterError(f"there is no node {node_id}; the node IDs are 1 to {len(self.nodes)}")
-        return self.nodes[node_id - 1]
+        """Return the node with this ID. By default, IDs start at 1."""
+        for node in self.nodes:
+            if node.id == node_id:
+                return node
+        raise ClusterError(f"there is no node {node_id}; the node IDs are {self.nodes[0].id} to {self.nodes[-1].id}")
 
     def leader(self, topic: str, partition: int = 0) -> Node:
         """Return the leader of a partition. Wait for a failover that is in progress."""

@@ -6,7 +6,7 @@ import time
 
 import pytest
 import raftsman
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, ConfigResource
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
 
 pytest_plugins = ["pytester"]
@@ -22,6 +22,15 @@ def test_errors_have_the_programs_message():
     assert not kafka.directory.exists()
     with pytest.raises(raftsman.ClusterError, match="closed"):
         kafka.node(1).start()
+
+
+def test_node_ids_from_zero_and_topic_settings():
+    settings = {"orders": {"cleanup.policy": ["compact", "delete"]}}
+    with raftsman.Cluster(1, topics=["orders"], topic_configs=settings, first_node_id=0) as kafka:
+        assert kafka.leader("orders") is kafka.node(0)
+        admin = AdminClient(kafka.client_properties)
+        (described,) = admin.describe_configs([ConfigResource("topic", "orders")]).values()
+        assert described.result()["cleanup.policy"].value == "compact,delete"
 
 
 @pytest.mark.raftsman(secure=True, topics=["orders"])

@@ -39,6 +39,10 @@ pub(super) fn run(package: &str, files: &[PathBuf]) -> std::io::Result<()> {
         "junit" => JUNIT,
         _ => return Ok(()),
     };
+    run_script(script, files)
+}
+
+fn run_script(script: &str, files: &[PathBuf]) -> std::io::Result<()> {
     let directory = tempfile::tempdir()?;
     let mut shell = Command::new("sh");
     shell.args(["-ec", script, "sh"]).args(files).current_dir(&directory).env_remove("RAFTSMAN_BINARY");
@@ -52,6 +56,12 @@ mod tests {
     use super::*;
     use crate::dist::Arguments;
 
+    /// Uses the JAR that [`JUNIT`] has installed.
+    const SPRING_BOOT: &str = r#"
+cp -R "$root"/examples/testing/spring-boot/. .
+XDG_CACHE_HOME=$PWD/cache mvn --quiet --batch-mode -Dmaven.repo.local="$maven" -DfailIfNoTests test
+"#;
+
     #[test]
     #[ignore = "long: packs the program three times, and needs Python, npm and Maven"]
     fn each_installed_package_runs_its_example() {
@@ -59,6 +69,7 @@ mod tests {
         let arguments = Arguments { packages, binary: Some(crate::cargo::built_binary().unwrap()), no_trial: false };
         let output = tempfile::tempdir().unwrap();
         crate::dist::run_in(arguments, output.path()).unwrap_or_else(|error| panic!("{error}"));
+        run_script(SPRING_BOOT, &[]).unwrap_or_else(|error| panic!("{error}"));
     }
 
     #[test]
@@ -68,8 +79,10 @@ mod tests {
     }
 
     #[test]
-    fn the_junit_example_uses_the_current_version() {
-        let pom = std::fs::read_to_string(root().join("examples/testing/junit/pom.xml")).unwrap();
-        assert!(pom.contains(concat!("<version>", env!("CARGO_PKG_VERSION"), "</version>")));
+    fn the_junit_examples_use_the_current_version() {
+        for example in ["junit", "spring-boot"] {
+            let pom = std::fs::read_to_string(root().join(format!("examples/testing/{example}/pom.xml"))).unwrap();
+            assert!(pom.contains(concat!("<version>", env!("CARGO_PKG_VERSION"), "</version>")), "{example}");
+        }
     }
 }

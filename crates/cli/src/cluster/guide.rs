@@ -22,10 +22,18 @@ pub struct NodeSummary {
     pub proxy: Option<String>,
 }
 
-/// What to type next. `program` is how the user calls this program, and `secure` the directory with
-/// the files of a secured cluster.
+/// How commands run in the user's shell.
+#[derive(Clone, Copy)]
+pub struct Shell<'a> {
+    /// How the user calls this program.
+    pub program: &'a str,
+    /// Where a command without an address connects.
+    pub default_server: Option<&'a str>,
+}
+
+/// What to type next. `secure` is the directory with the files of a secured cluster.
 pub fn text(
-    program: &str,
+    Shell { program, default_server }: Shell<'_>,
     nodes: &[NodeSummary],
     controller: i32,
     console: Option<&str>,
@@ -53,15 +61,16 @@ pub fn text(
     let bootstrap = nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",");
     let (auth, others) = match secure {
         Some(dir) => (format!(" --command-config {}", dir.join(JAVA_CLIENT).display()), other_clients(dir, &bootstrap)),
-        None => (String::new(), "Any Kafka client works as well.".to_owned()),
+        None => (String::new(), format!("Any Kafka client works as well: bootstrap.servers={bootstrap}")),
     };
-    let topics = format!("{program} kafka-topics --bootstrap-server {bootstrap}{auth}");
+    let is_default = secure.is_none() && nodes.iter().any(|node| Some(node.address.as_str()) == default_server);
+    let flags = if is_default { String::new() } else { format!(" --bootstrap-server {bootstrap}{auth}") };
     let _ = write!(
         text,
         "\nIn another terminal:\n  \
-         {topics} --create --topic orders --partitions 6\n  \
-         seq 1000 | {program} kafka-console-producer --bootstrap-server {bootstrap}{auth} --topic orders\n  \
-         {program} kafka-console-consumer --bootstrap-server {bootstrap}{auth} --topic orders --from-beginning\n\
+         {program} topics create orders -p 6{flags}\n  \
+         seq 1000 | {program} produce orders{flags}\n  \
+         {program} consume orders{flags}\n\
          {others}\n"
     );
     if let Some(node) = nodes.last().filter(|_| nodes.len() >= 3)
@@ -72,7 +81,7 @@ pub fn text(
             "\n\
              Kill a node to see failover:\n  \
              kill -9 {pid}\n  \
-             {topics} --describe --topic orders\n\
+             {program} topics describe orders{flags}\n\
              A node that exits is restarted after {} s.\n",
             RESTART_AFTER.as_secs()
         );
@@ -135,7 +144,7 @@ mod tests {
     #[test]
     fn says_where_the_nodes_are_and_what_to_type() {
         let text = text(
-            "raftsman",
+            Shell { program: "raftsman", default_server: Some("elsewhere:9092") },
             &shown(3),
             2,
             Some("127.0.0.1:7092"),
@@ -147,8 +156,7 @@ mod tests {
             "3 nodes are up after 0.8 s",
             "node 2  127.0.0.1:9093  pid 4712  (active controller)",
             "Look at it in a browser: http://127.0.0.1:7092",
-            "raftsman kafka-topics --bootstrap-server 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 --create",
-            "raftsman kafka-console-consumer --bootstrap-server 127.0.0.1:9092,",
+            "raftsman topics create orders -p 6 --bootstrap-server 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094",
             "schema.registry.url=http://127.0.0.1:8181,http://127.0.0.1:8281",
             "http://127.0.0.1:8182/topics",
             "kill -9 4713",
@@ -160,7 +168,9 @@ mod tests {
 
     #[test]
     fn does_not_invite_to_kill_where_nothing_is_replicated() {
-        let text = text("raftsman", &shown(1), 1, None, Duration::ZERO, Path::new("d"), None);
+        let shell = Shell { program: "raftsman", default_server: Some("127.0.0.1:9092") };
+        let text = text(shell, &shown(1), 1, None, Duration::ZERO, Path::new("d"), None);
+        assert!(text.contains("raftsman consume orders\n"), "{text}");
         assert!(text.starts_with("1 node is up") && !text.contains("kill -9") && !text.contains("http"), "{text}");
     }
 }

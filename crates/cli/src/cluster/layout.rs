@@ -67,13 +67,14 @@ impl NodeLayout {
     }
 }
 
-/// Lays out a cluster whose nodes are all broker and controller, with ids from 1.
+/// Lays out a cluster whose nodes are all broker and controller, with IDs from `first_id`.
 ///
 /// From three nodes on everything has three replicas, of which two must be in sync; with fewer
 /// nodes the cluster could not survive a killed one anyway, so there is one replica. `overrides`
 /// come last, so that they win.
-pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec<NodeLayout> {
-    let voters: Vec<String> = places.iter().zip(1..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();
+pub fn lay_out(places: Vec<NodeLocation>, first_id: i32, overrides: &[(String, String)]) -> Vec<NodeLayout> {
+    let voters: Vec<String> =
+        places.iter().zip(first_id..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();
     let voters = voters.join(",");
     let is_replicated = places.len() >= 3;
     let (replicas, in_sync) = if is_replicated { ("3", "2") } else { ("1", "1") };
@@ -97,7 +98,7 @@ pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec
         let settings = settings.chain(overrides.iter().cloned()).collect();
         NodeLayout { id, place, brokers: None, properties: None, settings }
     };
-    places.into_iter().zip(1..).map(layout).collect()
+    places.into_iter().zip(first_id..).map(layout).collect()
 }
 
 /// What a client is given as `bootstrap.servers`.
@@ -130,7 +131,7 @@ mod tests {
 
     #[test]
     fn every_node_knows_all_voters_and_has_a_place_of_its_own() {
-        let nodes = lay_out(places(3), &[]);
+        let nodes = lay_out(places(3), 1, &[]);
         assert_eq!(bootstrap_servers(&nodes), "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094");
         for node in &nodes {
             let voters = "1@127.0.0.1:10092,2@127.0.0.1:10093,3@127.0.0.1:10094";
@@ -149,7 +150,7 @@ mod tests {
     #[test]
     fn two_nodes_do_not_pretend_to_replicate() {
         let overrides = [("num.partitions".to_owned(), "4".to_owned())];
-        for node in lay_out(places(2), &overrides) {
+        for node in lay_out(places(2), 1, &overrides) {
             assert_eq!(setting(&node, "num.partitions"), "4");
             assert_eq!(setting(&node, "default.replication.factor"), "1");
             assert_eq!(setting(&node, "offsets.topic.replication.factor"), "1");

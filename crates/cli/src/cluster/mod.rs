@@ -25,6 +25,8 @@ use std::time::{Duration, Instant};
 use raftsman_client::{NewTopic, Security};
 use raftsman_config::{ServerConfig, Warning};
 use raftsman_net::listener::ListeningSocket;
+use raftsman_tools::addressing::ClusterArguments;
+use raftsman_tools::kafka::key_value;
 use raftsman_tools::output::{complain, program, say};
 use raftsman_tools::signals::EndSignals;
 
@@ -34,6 +36,9 @@ pub use node::Node;
 pub use parent::die_with_parent;
 pub use readiness::{ask_each, client_of, judge};
 
+const DEFAULT_NODES: u16 = 3;
+const DEFAULT_DIRECTORY: &str = "./raftsman-data";
+const DEFAULT_PORT: &str = "9092";
 /// How long to wait for the cluster to serve. Waiting longer would not help.
 const READY_WITHIN: Duration = Duration::from_secs(60);
 /// The pause between two checks of a cluster that is starting.
@@ -54,16 +59,17 @@ const FIRST_FREE_PORT: u16 = 1_024;
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
     /// Number of nodes.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
+    #[arg(long, default_value_t = DEFAULT_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
     /// Directory for the nodes' data and logs. An existing cluster in it is restarted.
-    #[arg(long, value_name = "DIR", default_value = "./raftsman-data")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DIRECTORY)]
     dir: PathBuf,
     /// Client port of the first node. Other nodes use the following ports; controller ports are
     /// 1000 higher. With --temporary, free ports are the default, and this option fixes only the
     /// client ports.
     #[arg(default_value_if("temporary", "true", None))]
-    #[arg(long, value_name = "PORT", default_value = "9092", value_parser = clap::value_parser!(u16).range(1..=64_500))]
+    #[arg(long, value_name = "PORT", default_value = DEFAULT_PORT)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=64_500))]
     base_port: Option<u16>,
     /// Override a setting on every node; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
@@ -75,12 +81,22 @@ pub struct Arguments {
     ///
     /// Prints one line of JSON when the cluster is ready. Then responds with one line of JSON to each
     /// line of standard input: kill ID, stop ID, pause ID, resume ID, start ID, leader TOPIC PARTITION,
-    /// or status. The end of the input ends the cluster and removes its files.
+    /// or status. The end of the input ends the cluster and removes its files. In the background, or
+    /// with /dev/null as input, the cluster runs until SIGTERM.
     #[arg(long, conflicts_with = "dir")]
     temporary: bool,
     /// Create a topic in the temporary cluster; may be repeated.
     #[arg(long = "topic", value_name = "NAME[:PARTITIONS]", requires = "temporary", conflicts_with = "dir", value_parser = temporary::topic)]
     topics: Vec<NewTopic>,
+    /// A setting of a topic that --topic creates; may be repeated.
+    #[arg(long, value_name = "TOPIC:KEY=VALUE", requires = "topics", conflicts_with = "dir", value_parser = key_value)]
+    topic_config: Vec<(String, String)>,
+    /// The ID of the temporary cluster's first node.
+    #[arg(long, value_name = "ID", default_value_t = 1, requires = "temporary", conflicts_with = "dir")]
+    first_node_id: u16,
+    /// Copy the nodes' logs to this directory when the temporary cluster ends.
+    #[arg(long, value_name = "DIR", requires = "temporary", conflicts_with = "dir")]
+    keep_logs: Option<PathBuf>,
     /// Run as the process that cleans up after a temporary cluster.
     #[arg(long, hide = true, exclusive = true)]
     janitor: bool,
@@ -94,13 +110,24 @@ impl Arguments {
     fn first_port(&self) -> u16 {
         self.base_port.expect("--base-port has a default unless the cluster is temporary")
     }
+
+    /// The flags that start the same cluster again. Overrides can hold secrets, and are omitted.
+    fn restart_flags(&self) -> String {
+        let flags = [
+            (self.nodes != DEFAULT_NODES).then(|| format!(" --nodes {}", self.nodes)),
+            (self.dir != Path::new(DEFAULT_DIRECTORY))
+                .then(|| format!(" --dir {}", shell_word(&self.dir.to_string_lossy()))),
+            self.base_port.filter(|port| DEFAULT_PORT.parse() != Ok(*port)).map(|port| format!(" --base-port {port}")),
+            self.secure.then(|| " --secure".to_owned()),
+        ];
+        flags.into_iter().flatten().collect()
+    }
 }
 
-fn key_value(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().to_owned(), value.trim().to_owned())),
-        _ => Err("expected key=value".to_owned()),
-    }
+/// Quotes a word for a POSIX shell, if necessary.
+fn shell_word(word: &str) -> String {
+    let is_plain = word.chars().all(|c| c.is_alphanumeric() || "-_./:=,@+".contains(c));
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
 /// Runs the cluster until Ctrl-C or SIGTERM. To be called on the main thread, outside of any runtime.
@@ -131,7 +158,7 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     check_directory(&arguments.dir, usize::from(arguments.nodes))?;
     let _lock = lock_directory(arguments)?;
     closed::check_kind(&arguments.dir, arguments.secure)?;
-    let mut layouts = lay_out(places(arguments), &arguments.overrides);
+    let mut layouts = lay_out(places(arguments), 1, &arguments.overrides);
     let security = if arguments.secure {
         closed::add_listeners(&mut layouts);
         // The files for clients name the port, so they are written only for one that is free.
@@ -184,10 +211,14 @@ async fn run_nodes(
     let console = nodes.iter().find_map(|node| node.layout().console());
     let secure = arguments.secure.then(|| closed::security_directory(&arguments.dir));
     let (took, secure) = (started.elapsed(), secure.as_deref());
-    say!("{}", guide::text(&program(), &shown, controller, console, took, &arguments.dir, secure));
+    // A variable or a profile can send commands without an address to another cluster.
+    let default_server =
+        ClusterArguments::default().resolve().ok().and_then(|target| target.connection.bootstrap_server);
+    let shell = guide::Shell { program: &program(), default_server: default_server.as_deref() };
+    say!("{}", guide::text(shell, &shown, controller, console, took, &arguments.dir, secure));
     supervisor::supervise(nodes, end).await.map_err(|error| format!("supervising the nodes: {error}"))?;
-    let flag = if arguments.secure { " --secure" } else { "" };
-    say!("\nStopping; `{} cluster{flag}` restarts with the same data.", program());
+    let overrides = if arguments.overrides.is_empty() { "" } else { " Repeat the --override flags too." };
+    say!("\nStopping; `{} cluster{}` restarts with the same data.{overrides}", program(), arguments.restart_flags());
     Ok(())
 }
 
@@ -311,6 +342,13 @@ mod tests {
     fn parse(words: &[&str]) -> Arguments {
         let command = Arguments::augment_args(clap::Command::new("cluster").no_binary_name(true));
         Arguments::from_arg_matches(&command.try_get_matches_from(words).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn the_restart_hint_repeats_the_flags() {
+        assert_eq!(parse(&[]).restart_flags(), "");
+        let arguments = parse(&["--nodes=1", "--dir=my data", "--base-port=19092", "--secure"]);
+        assert_eq!(arguments.restart_flags(), " --nodes 1 --dir 'my data' --base-port 19092 --secure");
     }
 
     #[test]

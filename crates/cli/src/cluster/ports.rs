@@ -60,7 +60,7 @@ mod tests {
             proxy: None,
             directory: "d".into(),
         };
-        let nodes = lay_out(vec![place], &[]);
+        let nodes = lay_out(vec![place], 1, &[]);
         let error = check(&nodes).unwrap_err();
         let expected = format!("port {} (for the clients of node 1) is in use already", clients.port());
         assert!(error.starts_with(&expected) && error.ends_with("--base-port"), "{error}");

@@ -100,7 +100,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
     let mut scratch = Scratch::make().map_err(failed)?;
     // The demo's own client dials a node that is back at once, so leadership may come back at once as well.
     let overrides = [("leader.imbalance.check.interval.seconds".to_owned(), "1".to_owned())];
-    let layouts = lay_out(scratch.places(NODES).map_err(failed)?, &overrides);
+    let layouts = lay_out(scratch.places(NODES).map_err(failed)?, 1, &overrides);
     let logs: Vec<PathBuf> = layouts.iter().map(|layout| layout.log_file()).collect();
     let nodes = layouts.into_iter().map(Node::new).collect();
     let screen = Screen::new();

@@ -9,6 +9,7 @@ mod controller;
 mod controller_connection;
 mod http;
 mod inherited;
+mod relay;
 mod reserved_port;
 mod socket;
 
@@ -17,5 +18,6 @@ pub use broker::serve_broker;
 pub use controller::serve_controller;
 pub use http::{HttpLimits, IsEncrypted, serve_http};
 pub use inherited::inherit_sockets;
+pub use relay::serve_relay;
 pub use reserved_port::ReservedPort;
 pub use socket::ListeningSocket;

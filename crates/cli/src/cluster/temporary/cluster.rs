@@ -1,5 +1,6 @@
-//! The processes of the nodes. Methods identify a node by its index, which is its ID minus one.
+//! The processes of the nodes. Methods identify a node by its index, not by its ID.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::{Pin, pin};
 use std::time::Duration;
@@ -7,8 +8,9 @@ use std::{io, slice};
 
 use raftsman_client::{NewTopic, Security};
 use raftsman_config::JavaOptions;
-use raftsman_net::listener::{ListeningSocket, ReservedPort};
+use raftsman_net::listener::{Acceptor, ListeningSocket, ReservedPort, serve_relay};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
+use tokio::sync::watch;
 
 use super::janitor::Janitor;
 use super::plan::Plan;
@@ -26,6 +28,9 @@ pub enum State {
 pub struct Cluster<'a> {
     pub nodes: Vec<Node>,
     ports: Vec<Vec<ReservedPort>>,
+    registry: Option<ReservedPort>,
+    /// The nodes' schema registries to which `registry` forwards.
+    registries: watch::Sender<Vec<SocketAddr>>,
     is_paused: Vec<bool>,
     security: Security,
     janitor: &'a Janitor,
@@ -34,13 +39,27 @@ pub struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     pub fn new(plan: Plan, janitor: &'a Janitor, log_level: Option<&'a str>) -> Cluster<'a> {
-        let Plan { layouts, ports, security } = plan;
+        let Plan { layouts, ports, registry, security } = plan;
         let is_paused = vec![false; layouts.len()];
-        Cluster { nodes: layouts.into_iter().map(Node::new).collect(), ports, is_paused, security, janitor, log_level }
+        Cluster {
+            nodes: layouts.into_iter().map(Node::new).collect(),
+            ports,
+            registry,
+            registries: watch::Sender::default(),
+            is_paused,
+            security,
+            janitor,
+            log_level,
+        }
     }
 
     pub fn directory(&self) -> &Path {
         self.janitor.directory()
+    }
+
+    /// The address of the schema registry that does not depend on a single node.
+    pub fn registry(&self) -> Option<SocketAddr> {
+        self.registry.as_ref().map(ReservedPort::address)
     }
 
     pub fn is_secure(&self) -> bool {
@@ -62,9 +81,15 @@ impl<'a> Cluster<'a> {
         let sockets = (0..self.nodes.len()).map(|index| self.listen(index)).collect::<Result<Vec<_>, _>>()?;
         for (index, sockets) in sockets.into_iter().enumerate() {
             self.spawn(index, &sockets)?;
+            self.route_registry(index, true);
         }
         let probe = self.probe()?;
         self.unless_node_exits(pin!(probe.prepare(topics))).await?;
+        if let Some(port) = &self.registry {
+            let acceptor = port.listen().and_then(|socket| Acceptor::new("registry".into(), socket));
+            let acceptor = acceptor.map_err(|error| format!("cannot listen on {}: {error}", port.address()))?;
+            tokio::spawn(serve_relay(acceptor, self.registries.subscribe()));
+        }
         start_queue::leave(self.directory())
     }
 
@@ -76,6 +101,7 @@ impl<'a> Cluster<'a> {
         }
         self.nodes[index].signal(Signal::CONT);
         self.is_paused[index] = false;
+        self.route_registry(index, true);
         if !self.has_quorum() {
             return Ok(());
         }
@@ -85,6 +111,7 @@ impl<'a> Cluster<'a> {
 
     /// Sends SIGSTOP, and waits until all threads of the node have stopped.
     pub async fn pause(&mut self, index: usize) -> Result<(), String> {
+        self.route_registry(index, false);
         let node = &self.nodes[index];
         let Some(pid) = node.process_id().and_then(|id| Pid::from_raw(id.cast_signed())) else { return Ok(()) };
         self.is_paused[index] = true;
@@ -98,13 +125,15 @@ impl<'a> Cluster<'a> {
 
     /// Performs a controlled shutdown. A node that takes too long is killed.
     pub async fn stop(&mut self, index: usize) -> Result<(), String> {
+        self.route_registry(index, false);
         self.nodes[index].signal(Signal::CONT);
         let stopped = supervisor::stop(slice::from_mut(&mut self.nodes[index])).await;
         stopped.map(drop).map_err(|error| format!("stopping the node: {error}"))
     }
 
     pub async fn kill(&mut self, index: usize) -> Result<(), String> {
-        self.nodes[index].kill().await.map_err(|error| format!("killing node {}: {error}", index + 1))
+        self.route_registry(index, false);
+        self.nodes[index].kill().await.map_err(|error| format!("killing node {}: {error}", self.nodes[index].id()))
     }
 
     pub async fn kill_all(&mut self) -> Result<(), String> {
@@ -145,6 +174,15 @@ impl<'a> Cluster<'a> {
         }
     }
 
+    /// A node that returns is tried last, because it may still be catching up.
+    fn route_registry(&self, index: usize, is_running: bool) {
+        let address = self.nodes[index].layout().place.registry;
+        self.registries.send_modify(|registries| {
+            registries.retain(|other| Some(*other) != address);
+            registries.extend(address.filter(|_| is_running));
+        });
+    }
+
     fn running(&self) -> Vec<&Node> {
         (0..self.nodes.len())
             .filter(|index| self.state(*index) == State::Running)
@@ -162,7 +200,7 @@ impl<'a> Cluster<'a> {
 
     fn listen(&self, index: usize) -> Result<Vec<ListeningSocket>, String> {
         let sockets: io::Result<_> = self.ports[index].iter().map(ReservedPort::listen).collect();
-        sockets.map_err(|error| format!("cannot listen on the ports of node {}: {error}", index + 1))
+        sockets.map_err(|error| format!("cannot listen on the ports of node {}: {error}", self.nodes[index].id()))
     }
 
     fn spawn(&mut self, index: usize, sockets: &[ListeningSocket]) -> Result<(), String> {

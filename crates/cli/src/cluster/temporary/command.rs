@@ -7,6 +7,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitCode;
 
 use raftsman_client::NewTopic;
+use raftsman_tools::addressing::REGISTRY_VARIABLE;
+use raftsman_tools::kafka::SERVERS_VARIABLE;
 use raftsman_tools::output::complain;
 use raftsman_tools::signals::{EndSignal, EndSignals};
 use rustix::process::{Pid, Signal, getpgrp, kill_process};
@@ -14,7 +16,7 @@ use rustix::termios::tcgetpgrp;
 use tokio::process::{Child, Command};
 
 use super::cluster::Cluster;
-use super::description;
+use super::{description, logs};
 
 /// A shell adds this to the number of the signal that has ended a process.
 const SIGNALED: i32 = 128;
@@ -34,9 +36,7 @@ pub async fn run(
     let description = description::of_cluster(cluster)?;
     let mut command = Command::new(program);
     command.args(arguments).env("RAFTSMAN_CLUSTER", description.to_string());
-    for (name, field) in
-        [("KAFKA_BOOTSTRAP_SERVERS", "bootstrap_servers"), ("SCHEMA_REGISTRY_URL", "schema_registry_url")]
-    {
+    for (name, field) in [(SERVERS_VARIABLE, "bootstrap_servers"), (REGISTRY_VARIABLE, "schema_registry_url")] {
         match description[field].as_str() {
             Some(value) => command.env(name, value),
             None => command.env_remove(name),
@@ -63,6 +63,9 @@ pub async fn run(
     let status = status.map_err(|error| format!("waiting for {}: {error}", program.display()))?;
     for exit in cluster.take_exits()? {
         complain!("raftsman cluster: {exit}");
+    }
+    if !status.success() {
+        logs::print_last_lines(&cluster.nodes);
     }
     let code = status.code().or_else(|| Some(SIGNALED + status.signal()?));
     Ok(code.and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))

@@ -5,6 +5,9 @@ use std::io::{self, BufRead, Read};
 use raftsman_client::NewTopic;
 use raftsman_tools::output::{complain, say};
 use rustix::event::{PollFd, PollFlags, poll};
+use rustix::fs::{fstat, stat};
+use rustix::process::getpgrp;
+use rustix::termios::tcgetpgrp;
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
@@ -17,6 +20,12 @@ const USAGE: &str = "expected kill ID, stop ID, pause ID, resume ID, start ID, l
 
 /// Starts the cluster, and responds to requests until the input ends.
 pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(), String> {
+    if is_in_background() {
+        cluster.launch(topics).await?;
+        say!("{}", description::of_cluster(cluster)?);
+        complain!("raftsman cluster: running without input; `kill {}` ends the cluster", std::process::id());
+        return std::future::pending().await;
+    }
     let (sender, mut lines) = mpsc::channel(MAX_QUEUED_LINES);
     let (abandon, abandoned) = oneshot::channel();
     let reader = std::thread::Builder::new().name("input".to_owned()).spawn(move || {
@@ -41,6 +50,15 @@ pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(),
         // Requests that precede the end of the input are completed only while the responses have a reader.
         Ok(()) = abandoned => Ok(()),
     }
+}
+
+/// A script gives a background job /dev/null as input. An interactive shell suspends a background job that reads.
+fn is_in_background() -> bool {
+    let is_null = match (fstat(io::stdin()), stat("/dev/null")) {
+        (Ok(input), Ok(null)) => input.st_mode == null.st_mode && input.st_rdev == null.st_rdev,
+        _ => false,
+    };
+    is_null || tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground != getpgrp())
 }
 
 fn read_lines(lines: &mpsc::Sender<String>) -> io::Result<()> {
@@ -98,5 +116,6 @@ async fn respond(cluster: &mut Cluster<'_>, line: &str) -> Result<Value, String>
 
 fn index_of(cluster: &Cluster<'_>, id: &str) -> Result<usize, String> {
     let index = cluster.nodes.iter().position(|node| id.parse() == Ok(node.id()));
-    index.ok_or_else(|| format!("there is no node {id}; the node IDs are 1 to {}", cluster.nodes.len()))
+    let [first, last] = [0, cluster.nodes.len() - 1].map(|index| cluster.nodes[index].id());
+    index.ok_or_else(|| format!("there is no node {id}; the node IDs are {first} to {last}"))
 }

@@ -14,7 +14,9 @@ pub fn of_cluster(cluster: &Cluster<'_>) -> Result<Value, String> {
     let nodes: Vec<Value> = (0..cluster.nodes.len()).map(|index| of_node(cluster, index)).collect();
     let mut description = json!({ "ok": true, "bootstrap_servers": servers });
     description["directory"] = cluster.directory().display().to_string().into();
-    for url in ["schema_registry_url", "http_proxy_url", "console_url"] {
+    description["schema_registry_url"] =
+        cluster.registry().map(|address| format!("{}://{address}", scheme(cluster))).into();
+    for url in ["http_proxy_url", "console_url"] {
         description[url] = nodes[0][url].clone();
     }
     for (field, file) in [("client_properties", LIBRDKAFKA_CLIENT), ("java_client_properties", JAVA_CLIENT)] {
@@ -33,7 +35,7 @@ pub fn of_cluster(cluster: &Cluster<'_>) -> Result<Value, String> {
 
 pub fn of_node(cluster: &Cluster<'_>, index: usize) -> Value {
     let layout = cluster.nodes[index].layout();
-    let scheme = if cluster.is_secure() { "https" } else { "http" };
+    let scheme = scheme(cluster);
     let url = |address: Option<&str>| address.map(|address| format!("{scheme}://{address}"));
     let state = match cluster.state(index) {
         State::Running => "running",
@@ -51,4 +53,8 @@ pub fn of_node(cluster: &Cluster<'_>, index: usize) -> Value {
         "console_url": url(layout.console()),
         "health_url": layout.address_in(node::HEALTH_LISTENER).map(|address| format!("http://{address}")),
     })
+}
+
+fn scheme(cluster: &Cluster<'_>) -> &'static str {
+    if cluster.is_secure() { "https" } else { "http" }
 }

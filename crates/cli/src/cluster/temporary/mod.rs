@@ -9,6 +9,7 @@ mod command;
 mod control;
 mod description;
 mod janitor;
+mod logs;
 mod plan;
 mod probe;
 mod start_queue;
@@ -36,18 +37,21 @@ pub async fn run(arguments: &Arguments, log_level: Option<&str>) -> Result<ExitC
     if arguments.command.is_empty() && std::env::args_os().any(|word| word == "--") {
         return Err("no command follows --; add the command, or remove --".to_owned());
     }
+    let topics = plan::topics(arguments)?;
+    arguments.keep_logs.as_deref().map_or(Ok(()), logs::create_directory)?;
     let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     let janitor = Janitor::start().map_err(|error| format!("cannot prepare the cluster's directory: {error}"))?;
     let outcome = async {
         let mut cluster = Cluster::new(plan::make(arguments, janitor.directory())?, &janitor, log_level);
         let outcome = match arguments.command.split_first() {
-            Some((program, words)) => command::run(&mut cluster, &arguments.topics, program, words, &mut end).await,
+            Some((program, words)) => command::run(&mut cluster, &topics, program, words, &mut end).await,
             None => tokio::select! {
-                served = control::serve(&mut cluster, &arguments.topics) => served.map(|()| ExitCode::SUCCESS),
+                served = control::serve(&mut cluster, &topics) => served.map(|()| ExitCode::SUCCESS),
                 _ = end.received() => Ok(ExitCode::SUCCESS),
             },
         };
-        cluster.kill_all().await.and(outcome)
+        let kept = arguments.keep_logs.as_deref().map_or(Ok(()), |directory| logs::copy(&cluster.nodes, directory));
+        cluster.kill_all().await.and(outcome).and_then(|code| kept.map(|()| code))
     }
     .await;
     let removed = janitor.finish().map_err(|error| error.to_string());

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use raftsman_client::Security;
+use raftsman_client::{NewTopic, Security};
 use raftsman_net::listener::ReservedPort;
 use raftsman_settings::node;
 
@@ -36,12 +36,20 @@ pub struct Plan {
     pub layouts: Vec<NodeLayout>,
     /// The ports of each node.
     pub ports: Vec<Vec<ReservedPort>>,
+    /// The port that forwards to the schema registry of a running node.
+    pub registry: Option<ReservedPort>,
     /// How the administrator connects.
     pub security: Security,
 }
 
 pub fn make(arguments: &Arguments, directory: &Path) -> Result<Plan, String> {
     check(arguments)?;
+    let registry_key = node::SCHEMA_REGISTRY_LISTENER.name();
+    let mut shared = Vec::new();
+    if let Some(port) = http_port(&arguments.overrides, registry_key)? {
+        reserve(&mut shared, port, registry_key)?;
+    }
+    let first_id = i32::from(arguments.first_node_id);
     let (mut places, mut ports, mut other_addresses) = (Vec::new(), Vec::new(), Vec::new());
     for index in 0..arguments.nodes {
         let mut own = Vec::new();
@@ -49,17 +57,17 @@ pub fn make(arguments: &Arguments, directory: &Path) -> Result<Plan, String> {
         let mut http = [None; 4];
         for (address, key) in http.iter_mut().zip(HTTP_LISTENERS) {
             if let Some(port) = http_port(&arguments.overrides, key)? {
-                *address = Some(reserve(&mut own, if index == 0 { port } else { 0 }, key)?);
+                *address = Some(reserve(&mut own, if index == 0 && key != registry_key { port } else { 0 }, key)?);
             }
         }
         let [console, registry, proxy, health] = http;
         let controller = reserve(&mut own, 0, "")?;
         other_addresses.push((health, arguments.secure.then(|| reserve(&mut own, 0, "")).transpose()?));
-        let directory = directory.join(format!("node-{}", index + 1));
+        let directory = directory.join(format!("node-{}", first_id + i32::from(index)));
         places.push(NodeLocation { clients, controller, console, registry, proxy, directory });
         ports.push(own);
     }
-    let mut layouts = lay_out(places, &settings(arguments));
+    let mut layouts = lay_out(places, first_id, &settings(arguments));
     for (layout, (health, brokers)) in layouts.iter_mut().zip(other_addresses) {
         layout.settings.extend(health.map(|address| (node::HEALTH_LISTENER.name().to_owned(), address.to_string())));
         layout.brokers = brokers;
@@ -72,13 +80,27 @@ pub fn make(arguments: &Arguments, directory: &Path) -> Result<Plan, String> {
         Security::Plaintext
     };
     check_settings(&layouts, arguments)?;
-    Ok(Plan { layouts, ports, security })
+    Ok(Plan { layouts, ports, registry: shared.pop(), security })
+}
+
+/// The topics to create, with their settings.
+pub fn topics(arguments: &Arguments) -> Result<Vec<NewTopic>, String> {
+    let mut topics = arguments.topics.clone();
+    for (name, value) in &arguments.topic_config {
+        let expected = "--topic-config: expected TOPIC:KEY=VALUE, as in orders:cleanup.policy=compact";
+        let (name, key) = name.split_once(':').ok_or(expected)?;
+        let topic = topics.iter_mut().find(|topic| topic.name == name.trim());
+        let topic = topic.ok_or_else(|| format!("topic {name} has settings but is not created; add --topic {name}"))?;
+        topic.configs.insert(key.trim().to_owned(), value.clone());
+    }
+    Ok(topics)
 }
 
 fn check(arguments: &Arguments) -> Result<(), String> {
     if let Some((key, _)) = arguments.overrides.iter().find(|(key, _)| MANAGED.contains(&key.as_str())) {
         return Err(format!(
-            "{key} cannot be overridden in a temporary cluster; use --nodes, --base-port, --secure or TMPDIR instead"
+            "{key} cannot be overridden in a temporary cluster; use --nodes, --first-node-id, --base-port, --secure \
+             or TMPDIR instead"
         ));
     }
     // Brokers would wait indefinitely for more nodes before they create an internal topic.
@@ -108,7 +130,7 @@ fn reserve(ports: &mut Vec<ReservedPort>, port: u16, option: &str) -> Result<Soc
     Ok(address)
 }
 
-/// The first node's port for an HTTP listener: 0 for a free port, or `None` if the listener is disabled.
+/// The chosen port of an HTTP listener: 0 for a free port, or `None` if the listener is disabled.
 fn http_port(overrides: &[(String, String)], key: &str) -> Result<Option<u16>, String> {
     let Some((_, value)) = overrides.iter().rfind(|(name, _)| name == key) else { return Ok(Some(0)) };
     if ["", "none", "off", "false"].iter().any(|word| value.eq_ignore_ascii_case(word)) {

@@ -23,13 +23,16 @@ import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.TestInstancePostProcessor;
 
 /**
  * A wrapper of {@code raftsman cluster --temporary}. With {@code @RegisterExtension}, a static field
  * provides one cluster for the class, and an instance field provides one cluster for each test.
+ * In a Spring test, the cluster of a static field is {@linkplain #shared shared}.
  */
 public final class RaftsmanCluster
-        implements AutoCloseable, BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
+        implements AutoCloseable, BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback,
+                TestInstancePostProcessor {
     private static final int LOG_LINES = 200;
 
     private final List<String> arguments = new ArrayList<>(List.of("cluster", "--temporary"));
@@ -39,6 +42,8 @@ public final class RaftsmanCluster
     private JsonObject description;
     /** The IDs of the classes and tests that are using the cluster. They may run in parallel. */
     private final Set<String> users = new HashSet<>();
+    private boolean isShared;
+    private boolean hasFixedPorts;
 
     /** Sets the number of nodes. The default is 3. */
     public RaftsmanCluster withNodes(int count) {
@@ -49,12 +54,25 @@ public final class RaftsmanCluster
         return with("--topic=" + name + ":" + partitions);
     }
 
+    /** Sets a setting of a topic that {@link #withTopic} creates. */
+    public RaftsmanCluster withTopicConfig(String topic, String key, Object value) {
+        return with("--topic-config=" + topic + ":" + setting(key, value));
+    }
+
+    /** Sets the lowest node ID. The default is 1. */
+    public RaftsmanCluster withFirstNodeId(int id) {
+        return with("--first-node-id=" + id);
+    }
+
+    /** Keeps the cluster and its data for later test classes, until {@link #close} or the end of this JVM. */
+    public synchronized RaftsmanCluster shared() {
+        isShared = true;
+        return this;
+    }
+
     /** Overrides a broker setting. */
     public RaftsmanCluster withOverride(String key, Object value) {
-        if (value instanceof Collection) {
-            value = ((Collection<?>) value).stream().map(String::valueOf).collect(Collectors.joining(","));
-        }
-        return with("--override=" + key + "=" + value);
+        return with("--override=" + setting(key, value));
     }
 
     /** Enables TLS, SASL and ACLs. */
@@ -63,7 +81,8 @@ public final class RaftsmanCluster
     }
 
     /** Fixes the client ports, starting with that of the first node. */
-    public RaftsmanCluster withBasePort(int port) {
+    public synchronized RaftsmanCluster withBasePort(int port) {
+        hasFixedPorts = true;
         return with("--base-port=" + port);
     }
 
@@ -119,13 +138,30 @@ public final class RaftsmanCluster
         return List.copyOf(nodes);
     }
 
-    /** Returns the node with this ID. IDs start at 1. */
+    /** Returns the node with this ID. By default, IDs start at 1. */
     public Node node(int id) {
         List<Node> all = nodes();
-        if (id < 1 || id > all.size()) {
-            throw new ClusterException("there is no node " + id + "; the node IDs are 1 to " + all.size());
+        int first = all.get(0).id();
+        int last = first + all.size() - 1;
+        if (id < first || id > last) {
+            throw new ClusterException("there is no node " + id + "; the node IDs are " + first + " to " + last);
         }
-        return all.get(id - 1);
+        return all.get(id - first);
+    }
+
+    /** Returns the last 200 lines of each node's log. */
+    public String logs() {
+        StringBuilder logs = new StringBuilder();
+        for (Node node : nodes()) {
+            logs.append("--- " + node + " ---\n");
+            try {
+                List<String> lines = Files.readAllLines(node.log());
+                lines.stream().skip(Math.max(0, lines.size() - LOG_LINES)).forEach(line -> logs.append(line + "\n"));
+            } catch (IOException error) {
+                logs.append("cannot read the log: " + error + "\n");
+            }
+        }
+        return logs.toString();
     }
 
     /** Returns the leader of a partition. Waits for a failover that is in progress. */
@@ -147,6 +183,12 @@ public final class RaftsmanCluster
         }
     }
 
+    /** JUnit calls this method only for a static field. Fixed ports stay valid, and the next class may need them. */
+    @Override
+    public synchronized void postProcessTestInstance(Object test, ExtensionContext context) {
+        isShared |= !hasFixedPorts && Spring.cachesContextOf(test.getClass());
+    }
+
     @Override
     public void beforeAll(ExtensionContext context) {
         beforeEach(context);
@@ -162,11 +204,7 @@ public final class RaftsmanCluster
     public synchronized void afterEach(ExtensionContext context) throws IOException {
         try {
             if (description != null && context.getExecutionException().isPresent()) {
-                for (Node node : nodes) {
-                    List<String> lines = Files.readAllLines(node.log());
-                    System.err.println("--- " + node + " ---");
-                    lines.stream().skip(Math.max(0, lines.size() - LOG_LINES)).forEach(System.err::println);
-                }
+                System.err.print(logs());
             }
         } finally {
             afterAll(context);
@@ -175,7 +213,7 @@ public final class RaftsmanCluster
 
     @Override
     public synchronized void afterAll(ExtensionContext context) {
-        if (users.remove(context.getUniqueId()) && users.isEmpty()) {
+        if (users.remove(context.getUniqueId()) && users.isEmpty() && !isShared) {
             close();
         }
     }
@@ -193,6 +231,13 @@ public final class RaftsmanCluster
 
     static String text(JsonObject object, String field) {
         return object.get(field).isJsonNull() ? null : object.get(field).getAsString();
+    }
+
+    private static String setting(String key, Object value) {
+        if (value instanceof Collection) {
+            value = ((Collection<?>) value).stream().map(String::valueOf).collect(Collectors.joining(","));
+        }
+        return key + "=" + value;
     }
 
     private JsonObject response() throws IOException {

@@ -1,0 +1,54 @@
+//! Forwards connections to one of several servers, so that one address outlives each of them.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use socket2::TcpKeepalive;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+
+use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
+use crate::runtime::{BoxFuture, boxed};
+use crate::{Peer, Stream};
+
+/// Forwards each connection to the first server that accepts it, and closes the connection when that
+/// server leaves the list. Only the servers limit the number of connections.
+pub fn serve_relay(acceptor: Acceptor, servers: watch::Receiver<Vec<SocketAddr>>) -> BoxFuture<'static, ()> {
+    Box::pin(acceptor.run(Relay(servers)))
+}
+
+struct Relay(watch::Receiver<Vec<SocketAddr>>);
+
+impl Protocol for Relay {
+    type Permit = ();
+
+    const RETRY: Retry = Retry::BackOffAndDisconnect;
+    const KEEP_ALIVE: Option<TcpKeepalive> = None;
+
+    async fn admit(&mut self, _: IpAddr) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn serve(&mut self, stream: Stream, _: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
+        let servers = self.0.clone();
+        tokio::spawn(boxed(async move {
+            if let Err(error) = forward(stream, servers).await {
+                tracing::debug!("a forwarded connection failed: {error}");
+            }
+        }));
+        Ok(ControlFlow::Continue(()))
+    }
+}
+
+async fn forward(mut client: Stream, mut servers: watch::Receiver<Vec<SocketAddr>>) -> io::Result<()> {
+    let candidates = servers.borrow().clone();
+    let mut server = TcpStream::connect(candidates.as_slice()).await?;
+    server.set_nodelay(true)?;
+    let address = server.peer_addr()?;
+    tokio::select! {
+        copied = tokio::io::copy_bidirectional(&mut client, &mut server) => copied.map(drop),
+        _ = servers.wait_for(|servers| !servers.contains(&address)) => Ok(()),
+    }
+}
