@@ -2,6 +2,7 @@
 //! determines each run.
 
 mod old_data;
+mod queues;
 mod reconfiguration;
 mod seeds;
 mod slow_nodes;

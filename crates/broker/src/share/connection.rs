@@ -20,7 +20,7 @@ impl ShareConnection {
 impl Drop for ShareConnection {
     fn drop(&mut self) {
         for (member, (service, id)) in self.sessions.get_mut().drain() {
-            service.close(&member, Some(id));
+            service.abort(&member, id);
         }
     }
 }

@@ -14,12 +14,13 @@ use raftsman_metadata::{MetadataImage, StaticSettings, TopicImage};
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
-use raftsman_records::{BatchBuilder, Compression, Record, RecordHeader, split_batches};
+use raftsman_records::{BatchBuilder, Compression, Record, RecordBatch, RecordHeader};
 use raftsman_replica::{FetchError, FetchRead, Isolation};
 use raftsman_settings::{group, node, topic};
 use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
+use super::reading::batches;
 use crate::config::BrokerConfig;
 use crate::coordinator::TopicCreator;
 use crate::peers::Peers;
@@ -32,6 +33,11 @@ const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// The approximate size limit for one read of original records, and for one batch written to the dead-letter topic.
 const PORTION_BYTES: usize = 1 << 20;
+/// Keeps the read for a few original records small. A read always returns at least one batch.
+const READ_BYTES_PER_RECORD: usize = 16 * 1024;
+
+/// The offset of a record that was given up, and the record unless it is deleted or corrupt.
+type Original = (Offset, Option<Record>);
 
 /// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
@@ -192,7 +198,7 @@ impl Driver {
     pub(super) async fn archive(self: Arc<Self>) {
         let mut pause = BACKOFF.initial;
         while let Some((letters, change)) = self.next_dead_letters() {
-            if self.is_lost() || !self.is_leader() {
+            if !self.is_current() {
                 return;
             }
             // Wait until the records' state is stored. Otherwise the next leader would deliver them again.
@@ -222,20 +228,20 @@ impl Driver {
     /// Writes as many dead letters as fit into a batch. Returns the last offset that the result covers.
     async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), DeadLetterError>) {
         match self.next_batch(letters).await {
-            Ok((to, batch, last)) => (last, self.shared.dead_letters.produce(&to, batch).await),
+            Ok((_, batch, last)) if batch.is_empty() => (last, Ok(())),
+            Ok((to, batch, last)) => {
+                (last, self.shared.dead_letters.produce(&to, batch.build(0, LeaderEpoch(-1))).await)
+            }
             Err(error) => (letters.last, Err(error)),
         }
     }
 
     /// Builds the next batch of dead letters. Returns its destination, the batch, and the last offset of the source
     /// partition that it covers.
-    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), DeadLetterError> {
+    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, BatchBuilder, Offset), DeadLetterError> {
         let topics = &self.shared.dead_letters;
         let to = topics.destination(&self.key.group, self.at.partition).await?;
-        let (originals, end) = match to.copies_records {
-            true => self.originals(letters).await?,
-            false => (Vec::new(), letters.last),
-        };
+        let (originals, mut last) = self.originals(letters).await?;
         let topic = name_of(&topics.peers.image(), self);
         let now = self.shared.replicas.wall_time().0;
         let compose = |offset: Offset, original: Option<&Record>| Record {
@@ -244,31 +250,31 @@ impl Driver {
         };
         let limit = to.max_message_bytes.min(PORTION_BYTES);
         let mut batch = BatchBuilder::new(Compression::None);
-        let mut last = letters.first;
-        for offset in letters.first..=end {
-            let original = originals.binary_search_by_key(&offset, |record| record.offset).ok();
-            let mut letter = compose(offset, original.and_then(|position| originals.get(position)));
+        for (offset, original) in originals {
+            let mut letter = compose(offset, original.as_ref().filter(|_| to.copies_records));
             if size_of(&letter) > to.max_message_bytes {
                 // Omit the oversized original. The headers still give the record's position.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
+                last = offset - 1;
                 break;
             }
             batch.append_record(&letter);
-            last = offset;
         }
-        Ok((to, batch.build(0, LeaderEpoch(-1)), last))
+        Ok((to, batch, last))
     }
 
-    /// Reads the original records, and returns them with the last offset that the read covers. Compaction and retention
-    /// may have deleted some records.
-    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), DeadLetterError> {
+    /// Reads the original records, and returns them with the last offset that the read covers. Members also acquire
+    /// transaction markers and the offsets of compacted records, which are omitted.
+    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Original>, Offset), DeadLetterError> {
+        let unreadable = |last: Offset| Ok(((letters.first..=last).map(|offset| (offset, None)).collect(), last));
+        let count = usize::try_from(letters.last - letters.first + 1).unwrap_or(usize::MAX);
         let read = FetchRead {
             fetch_offset: letters.first,
             current_leader_epoch: Some(self.leader_epoch),
             last_fetched_epoch: None,
-            max_bytes: PORTION_BYTES,
+            max_bytes: PORTION_BYTES.min(count.saturating_mul(READ_BYTES_PER_RECORD)),
             at_least_one: true,
             isolation: Isolation::ReadUncommitted,
             allows_follower: false,
@@ -280,25 +286,40 @@ impl Driver {
             Ok(fetched) => fetched,
             // Retention has deleted the first records of the range, but perhaps not all.
             Err(FetchError::OffsetOutOfRange { start, .. }) if letters.first < start => {
-                return Ok((Vec::new(), letters.last.min(start - 1)));
+                return unreadable(letters.last.min(start - 1));
             }
-            Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
+            Err(FetchError::OffsetOutOfRange { .. }) => return unreadable(letters.last),
             // Retrying a corrupt batch would not help. The dead letter still gives the record's position.
-            Err(FetchError::Corrupt) => return Ok((Vec::new(), letters.first)),
+            Err(FetchError::Corrupt) => return unreadable(letters.first),
             Err(error) => return Err(DeadLetterError::Retriable(format!("reading records: {}", error.error_code()))),
         };
-        let end = if fetched.next_offset > letters.first { fetched.next_offset - 1 } else { letters.last };
-        let mut records = Vec::new();
-        for batch in fetched.chunks.into_iter().flat_map(|chunk| split_batches(chunk, false)) {
-            let Ok(batch) = batch else { break };
-            if batch.is_control() || batch.base_offset() > letters.last {
-                continue;
-            }
-            let wanted = batch.records().filter_map(Result::ok);
-            records.extend(wanted.filter(|record| (letters.first..=letters.last).contains(&record.offset)));
+        let found = batches(&fetched).map(|batches| originals_in(&batches, letters));
+        match found {
+            Ok((originals, last)) if last >= letters.first => Ok((originals, last)),
+            _ => unreadable(letters.first),
         }
-        Ok((records, end.min(letters.last)))
     }
+}
+
+/// Returns the application records among `letters`, and the last of their offsets that the batches cover.
+fn originals_in(batches: &[RecordBatch], letters: &DeadLetters) -> (Vec<Original>, Offset) {
+    let mut originals = Vec::new();
+    for batch in batches.iter().filter(|batch| !batch.is_control() && batch.base_offset() <= letters.last) {
+        let mut next = letters.first.max(batch.base_offset());
+        let last = letters.last.min(batch.last_offset());
+        for record in batch.records() {
+            match record {
+                Ok(record) if record.offset > last => break,
+                Ok(record) if record.offset < next => {}
+                Ok(record) => {
+                    next = record.offset + 1;
+                    originals.push((record.offset, Some(record)));
+                }
+                Err(_) => originals.extend((next..=last).map(|offset| (offset, None))),
+            }
+        }
+    }
+    (originals, batches.last().map_or(letters.first - 1, |batch| batch.last_offset().min(letters.last)))
 }
 
 /// The size of a batch with this record alone.
@@ -342,6 +363,21 @@ fn letter(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn transaction_markers_and_compacted_offsets_are_no_dead_letters() {
+        let batch = |mut builder: BatchBuilder, first| {
+            builder.append(0, None, None, &[]).append(0, None, None, &[]);
+            RecordBatch::parse(builder.build(first, LeaderEpoch(0))).unwrap()
+        };
+        let data = || BatchBuilder::new(Compression::None);
+        let batches = [batch(data(), 0), batch(data().control(), 2), batch(data(), 6)];
+        for (first, last, offsets, covered) in [(1, 6, vec![1, 6], 6), (2, 5, vec![], 5), (7, 9, vec![7], 7)] {
+            let (originals, end) =
+                originals_in(&batches, &DeadLetters { first, last, deliveries: 5, is_rejected: false });
+            assert_eq!((Vec::from_iter(originals.iter().map(|(offset, _)| *offset)), end), (offsets, covered));
+        }
+    }
 
     #[test]
     fn letters_tell_where_the_record_is_and_why_it_was_given_up() {

@@ -1,18 +1,22 @@
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_coordinator::share_partition::{DeadLetters, KeptPartition, Limits, SharePartition};
+use raftsman_coordinator::share_partition::{
+    DeadLetters, KeptPartition, Limits, Readiness, SharePartition, WaitingSummary,
+};
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
 use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, DataWaker, Isolation, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_settings::ShareBegin;
-use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
+use raftsman_types::{Counter, ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
 
@@ -32,6 +36,10 @@ pub(super) struct Shared {
     pub write_timeout: Duration,
     pub clock: SystemClock,
     pub tokio: Handle,
+    /// The sum of all [`WaitingBudget`]s.
+    pub waiting_total: Arc<AtomicI64>,
+    /// Counts the waiting records that were deleted from the log.
+    pub removed: Counter,
 }
 
 /// A share-partition on its leader, for one leader epoch. The driver runs the state machine that tracks the group's
@@ -57,6 +65,13 @@ struct Inner {
     waiting: HashMap<Str, DataWaker>,
     /// The group's limits on record locks and delivery attempts, as of the last fetch.
     limits: Limits,
+    budget: WaitingBudget,
+}
+
+struct BeforeChange {
+    now: MonotonicTime,
+    readiness: Readiness,
+    removed: u64,
 }
 
 impl Inner {
@@ -82,6 +97,7 @@ impl Driver {
         at: TopicIdPartition,
         leader_epoch: LeaderEpoch,
         terms: &ShareGroupSettings,
+        previous: &Mutex<Option<Arc<Driver>>>,
     ) -> Result<Arc<Driver>, ErrorCode> {
         let key = Key { group: group.detached(), topic: at.topic_id.0, partition: at.partition };
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };
@@ -92,13 +108,16 @@ impl Driver {
             NOT_BEGUN => first_offset(shared, at, leader_epoch, terms.begins, latest).await?,
             start => start,
         };
-        let (kept, change) = KeptPartition::load(&stored, leader_epoch.0, (first, latest), &terms.limits)?;
+        let (mut kept, change) = KeptPartition::load(&stored, leader_epoch.0, (first, latest), &terms.limits)?;
         if change.as_ref().is_some_and(|change| change.finished_count < 0) {
             tracing::warn!(%group, partition = %at, start = stored.start, latest, "the log lacks records that the share group had read: their state is dropped");
         }
         if let Some(change) = change {
             shared.states.ask(&Request { key: key.clone(), action: Action::Write(change) }, LOAD_TIMEOUT).await?;
         }
+        let previous = previous.lock().take();
+        let previous = previous.map(|previous| previous.inner.lock().kept.machine().clone());
+        kept.machine_mut().restart_backoffs(shared.clock.monotonic(), &terms.limits, previous.as_ref());
         let driver = Arc::new(Driver {
             shared: Arc::clone(shared),
             at,
@@ -111,6 +130,7 @@ impl Driver {
                 has_ended: false,
                 waiting: HashMap::new(),
                 limits: terms.limits,
+                budget: WaitingBudget::new(&shared.waiting_total),
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
         });
@@ -123,18 +143,38 @@ impl Driver {
     /// [`stored`](Self::stored).
     pub fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut SharePartition, MonotonicTime) -> T) -> (T, u64) {
         let mut inner = self.inner.lock();
-        let limits = inner.limits;
+        let before = self.prepare(&mut inner);
+        let result = change(inner.kept.machine_mut(), before.now);
+        self.react(&mut inner, &before);
+        (result, inner.kept.machine().changes())
+    }
+
+    /// Reads the clocks for a change.
+    fn prepare(&self, inner: &mut Inner) -> BeforeChange {
+        let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
-        let before = machine.changes();
-        let was_full = machine.next_offset(&limits).is_none();
-        let result = change(machine, self.shared.clock.monotonic());
-        let after = machine.changes();
-        // Wake members only for released records or freed locks. The replica wakes them for new records.
-        if after != before && (machine.has_available() || was_full && machine.next_offset(&limits).is_some()) {
+        // Nobody is woken for records that become due, because members have timers for them.
+        if machine.rules().delay_ms.is_some() {
+            machine.set_wall_time(self.shared.replicas.wall_time());
+        }
+        BeforeChange { now, readiness: machine.readiness(now, &inner.limits), removed: machine.removed_count() }
+    }
+
+    /// Wakes members and starts the writes that a change requires.
+    fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
+        let machine = inner.kept.machine();
+        inner.budget.set_used(machine.passed_over_count(&inner.limits));
+        let records = machine.removed_count() - before.removed;
+        if records > 0 {
+            self.shared.removed.add(records);
+            tracing::warn!(group = %self.key.group, partition = %self.at, records, "retention or DeleteRecords removed waiting records before the share group finished them");
+        }
+        // The replica wakes members for new records.
+        if machine.readiness(before.now, &inner.limits).improves_on(before.readiness) {
             inner.wake_members();
         }
         if inner.has_ended {
-            return (result, after);
+            return;
         }
         if inner.kept.begin_writing() {
             self.shared.tokio.spawn(boxed(Arc::clone(self).store_changes()));
@@ -142,14 +182,15 @@ impl Driver {
         if inner.kept.machine().dead_letters().is_some() && !std::mem::replace(&mut inner.is_archiving, true) {
             self.shared.tokio.spawn(boxed(Arc::clone(self).archive()));
         }
-        (result, after)
     }
 
     /// Registers a member to be woken once, when records are released or the lock limit allows new records again.
-    pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) {
+    /// Returns the group's limits, reduced to what the broker's budget allows.
+    pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) -> Limits {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
-        inner.limits = limits;
+        inner.limits = Limits { waiting: limits.waiting.min(inner.budget.limit()), ..limits };
+        inner.limits
     }
 
     pub(super) fn wake_members(&self) {
@@ -159,7 +200,7 @@ impl Driver {
     /// Releases the records of a member whose session has ended.
     pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits) {
         self.inner.lock().waiting.remove(member);
-        self.change(|machine, _| machine.release(member, limits));
+        self.change(|machine, now| machine.release(now, member, limits));
     }
 
     /// Completes when the share coordinator has stored a change.
@@ -186,18 +227,67 @@ impl Driver {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
 
-    /// Whether members hold records, changes are not stored yet, or dead letters wait.
+    /// Whether requests may use this driver, as long as its leader epoch lasts.
+    pub(super) fn is_usable(&self) -> bool {
+        !self.is_lost() && !self.inner.lock().has_ended
+    }
+
+    /// Whether neither another leader nor an administrator is known to have replaced the state.
+    pub(super) fn is_current(&self) -> bool {
+        !self.is_lost() && self.is_leader()
+    }
+
+    pub(super) fn may_wait(&self) -> bool {
+        let inner = self.inner.lock();
+        inner.kept.machine().may_wait(&inner.limits) || inner.kept.machine().waiting_count() > 0
+    }
+
+    pub(super) fn has_waits(&self) -> bool {
+        let inner = self.inner.lock();
+        inner.kept.machine().has_waits(&inner.limits)
+    }
+
+    pub(super) fn waiting(self: &Arc<Self>) -> Option<WaitingSummary> {
+        let limits = self.inner.lock().limits;
+        let summarize = |machine: &mut SharePartition, now| {
+            machine.expire(now, &limits);
+            machine.waiting(now, self.shared.replicas.wall_time(), &limits)
+        };
+        self.is_current().then(|| self.change(summarize).0)
+    }
+
+    /// Drops the records that were deleted from the log. Does nothing while the log start offset is unavailable.
+    pub(super) async fn trim_to_log(self: &Arc<Self>) {
+        if let Ok(log_start) = offset_at(&self.shared, self.at, self.leader_epoch, EARLIEST).await {
+            self.change(|machine, _| machine.trim(log_start));
+        }
+    }
+
+    /// Marks the state as lost if the share coordinator reports that it was reset or deleted.
+    pub(super) async fn check_state_epoch(&self) {
+        let request = Request { key: self.key.clone(), action: Action::Summarize };
+        if let Ok(stored) = self.shared.states.ask(&request, Duration::ZERO).await
+            && stored.is_none_or(|stored| stored.state_epoch > self.inner.lock().kept.state_epoch())
+        {
+            self.progress.send_replace(Progress::Lost(ErrorCode::FencedStateEpoch));
+        }
+    }
+
+    /// Whether members hold records, changes are not stored yet, or records or dead letters wait.
     pub fn is_busy(&self) -> bool {
         let inner = self.inner.lock();
         let machine = inner.kept.machine();
-        inner.kept.is_writing() || machine.is_held() || machine.dead_letters().is_some()
+        inner.kept.is_writing()
+            || machine.is_held()
+            || machine.has_waits(&inner.limits)
+            || machine.dead_letters().is_some()
     }
 
     /// Ends this driver, unless members hold records or changes are not stored yet. Pending dead letters are left to
     /// the next driver. Returns whether the driver has ended.
     pub fn end_if_idle(&self) -> bool {
         let mut inner = self.inner.lock();
-        inner.has_ended = !inner.kept.is_writing() && !inner.kept.machine().is_held();
+        inner.has_ended |= !inner.kept.is_writing() && !inner.kept.machine().is_held();
         inner.has_ended
     }
 
@@ -213,10 +303,10 @@ impl Driver {
         while let Some((changes, request)) = self.next_write() {
             match self.shared.states.ask(&request, self.shared.write_timeout).await {
                 Ok(_) => {
-                    self.inner.lock().kept.written(changes);
+                    self.confirm(changes);
                     self.progress.send_replace(Progress::Stored(changes));
                 }
-                // The outcome is unknown, so the whole state is written again.
+                // The outcome is unknown, so the changes are written again.
                 Err(error) if is_temporary(error) && self.is_leader() => {
                     tracing::warn!(group = %self.key.group, partition = %self.at, %error, "a share group's state is not stored yet");
                 }
@@ -231,7 +321,15 @@ impl Driver {
         }
     }
 
-    /// Returns the sequence number of the latest change and a request that persists the whole state, or `None` if
+    /// Records that changes are stored, which may unblock keys.
+    fn confirm(self: &Arc<Self>, changes: u64) {
+        let mut inner = self.inner.lock();
+        let before = self.prepare(&mut inner);
+        inner.kept.written(changes);
+        self.react(&mut inner, &before);
+    }
+
+    /// Returns the sequence number of the latest change and a request that persists all changes, or `None` if
     /// everything is stored already.
     fn next_write(&self) -> Option<(u64, Request)> {
         let write = self.inner.lock().kept.next_write();

@@ -4,18 +4,21 @@
 //! reads the records, and persists every change through the share coordinator. With share sessions, members list their
 //! partitions only once, and their records are released when they disconnect.
 //!
-//! There is no background timer: the next request detects expired locks.
+//! Records have no background timers: the next request detects expired locks and due records.
 //!
-//! Reading order: [`ShareService`], `driver`, `reading`, `dead_letters`, `sessions`, `session_partitions`, `settings`.
+//! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
+//! `session_partitions`, `settings`.
 
 mod connection;
 mod dead_letters;
+pub(crate) mod decoding;
 mod driver;
 mod metrics;
 pub(crate) mod reading;
 mod session_partitions;
 pub(crate) mod sessions;
 mod settings;
+mod waiting;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,9 +26,10 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
+use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, ReplicaRole, SystemClock};
-use raftsman_types::{ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
+use raftsman_types::{Counter, ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
 
@@ -36,9 +40,9 @@ pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::Shared;
 pub use metrics::AcknowledgedRecords;
-pub(crate) use reading::AcquiredBatches;
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
+pub(crate) use reading::{AcquiredBatches, PartitionFetch};
 pub(crate) use session_partitions::SessionPartitions;
 pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};
@@ -46,8 +50,6 @@ pub(crate) use settings::ShareGroupSettings;
 
 /// A share partition is unloaded after this long without requests.
 const IDLE: Duration = Duration::from_secs(300);
-/// The minimum time between two scans for idle share partitions.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The partitions of a share session. A fetch holds this mutex until it responds.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
@@ -65,7 +67,6 @@ struct Inner {
 
 struct Slots {
     by_group: HashMap<Str, HashMap<TopicIdPartition, Slot>>,
-    swept: Instant,
 }
 
 /// The cache entry of a share-partition in one leader epoch. The first request that needs the driver loads it.
@@ -74,6 +75,8 @@ struct Slot {
     leader_epoch: LeaderEpoch,
     used: Instant,
     driver: Arc<OnceCell<Arc<Driver>>>,
+    /// The driver that this slot replaces, until the new one has taken over its backoff deadlines.
+    previous: Arc<Mutex<Option<Arc<Driver>>>>,
 }
 
 impl ShareService {
@@ -92,13 +95,17 @@ impl ShareService {
             write_timeout: config.write_timeout,
             clock: SystemClock::start(),
             tokio,
+            waiting_total: Arc::default(),
+            removed: Counter::default(),
         });
-        ShareService(Arc::new(Inner {
+        let inner = Arc::new(Inner {
             shared,
             sessions: Sessions::new(config.max_sessions),
             acknowledged: AcknowledgedRecords::default(),
-            slots: Mutex::new(Slots { by_group: HashMap::new(), swept: Instant::now() }),
-        }))
+            slots: Mutex::new(Slots { by_group: HashMap::new() }),
+        });
+        inner.shared.tokio.spawn(boxed(waiting::check_periodically(Arc::downgrade(&inner))));
+        ShareService(inner)
     }
 
     pub fn acknowledged(&self) -> &AcknowledgedRecords {
@@ -118,26 +125,27 @@ impl ShareService {
         let state = self.0.shared.replicas.partition_state(at).filter(|state| state.role == ReplicaRole::Leader);
         let leader_epoch = state.ok_or(ErrorCode::NotLeaderOrFollower)?.leader_epoch;
         let slot = self.slot(group, at, leader_epoch);
-        let driver =
-            slot.driver.get_or_try_init(|| Driver::load(&self.0.shared, group, at, leader_epoch, terms)).await?;
+        let load = || Driver::load(&self.0.shared, group, at, leader_epoch, terms, &slot.previous);
+        let driver = slot.driver.get_or_try_init(load).await?;
         Ok(Arc::clone(driver))
     }
 
     fn slot(&self, group: &Str, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Slot {
         let mut slots = self.0.slots.lock();
         let used = Instant::now();
-        let is_current =
-            |slot: &Slot| slot.leader_epoch == leader_epoch && slot.driver.get().is_none_or(|driver| !driver.is_lost());
+        let is_current = |slot: &Slot| {
+            slot.leader_epoch == leader_epoch && slot.driver.get().is_none_or(|driver| driver.is_usable())
+        };
         let known = slots.by_group.get_mut(group).and_then(|own| own.get_mut(&at));
         if let Some(slot) = known.filter(|slot| is_current(slot)) {
             slot.used = used;
             return slot.clone();
         }
-        slots.sweep_if_due();
-        let slot = Slot { leader_epoch, used, driver: Arc::default() };
+        let slot = Slot { leader_epoch, used, driver: Arc::default(), previous: Arc::default() };
         let replaced = slots.by_group.entry(group.detached()).or_default().insert(at, slot.clone());
         if let Some(driver) = replaced.as_ref().and_then(|replaced| replaced.driver.get()) {
             driver.wake_members();
+            *slot.previous.lock() = Some(Arc::clone(driver));
         }
         slot
     }
@@ -159,7 +167,7 @@ impl ShareService {
         if epoch == FIRST {
             // The records that the member held in its last session are released.
             if let Some(id) = self.0.sessions.id_of(&member, principal) {
-                self.close(&member, Some(id));
+                self.abort(&member, id);
             }
             self.drop_idle_drivers(&member.group);
         }
@@ -169,16 +177,24 @@ impl ShareService {
         Ok(partitions)
     }
 
-    /// Ends a member's session and releases its acquired records.
+    /// Ends a member's session and releases its acquired records without a backoff.
     pub(crate) fn end(&self, group: &Str, member: &Str) {
-        self.close(&Member { group: group.detached(), member: member.detached() }, None);
+        let member = Member { group: group.detached(), member: member.detached() };
+        if let Some(limits) = self.0.sessions.remove(&member, None) {
+            self.release(&member, &limits.without_backoff());
+        }
     }
 
-    /// Like [`end`](Self::end), but does nothing if `id` is given and the member's session has a different ID.
-    fn close(&self, member: &Member, id: Option<u64>) {
-        let Some(limits) = self.0.sessions.remove(member, id) else { return };
+    /// Ends a session that the member did not close, unless the member has a newer one.
+    fn abort(&self, member: &Member, id: u64) {
+        if let Some(limits) = self.0.sessions.remove(member, Some(id)) {
+            self.release(member, &limits);
+        }
+    }
+
+    fn release(&self, member: &Member, limits: &Limits) {
         for driver in self.drivers_of(&member.group) {
-            driver.release(&member.member, &limits);
+            driver.release(&member.member, limits);
         }
     }
 
@@ -189,27 +205,30 @@ impl ShareService {
     }
 
     /// Drops a group's idle drivers if the group has no sessions. An administrator may reset the offsets of such a
-    /// group, so its state must be reloaded on the next fetch.
+    /// group, so its state must be reloaded on the next fetch. An ended driver with waiting records stays until then.
     fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;
         }
         if let Some(own) = self.0.slots.lock().by_group.get_mut(group) {
-            own.retain(|_, slot| slot.driver.get().is_some_and(|driver| !driver.end_if_idle()));
+            own.retain(|_, slot| slot.driver.get().is_some_and(|driver| !driver.end_if_idle() || driver.has_waits()));
         }
     }
 }
 
 impl Slots {
-    /// Forgets the partitions that no member has asked for lately.
-    fn sweep_if_due(&mut self) {
-        if self.swept.elapsed() < SWEEP_INTERVAL {
-            return;
-        }
-        self.swept = Instant::now();
-        let is_busy = |slot: &Slot| slot.driver.get().is_some_and(|driver| driver.is_busy() && !driver.is_lost());
+    /// Unloads the partitions whose state is obsolete, and those that no member has asked for lately.
+    fn sweep(&mut self, now: Instant) {
+        let is_needed = |slot: &Slot| {
+            let is_used = now.duration_since(slot.used) < IDLE;
+            slot.driver.get().map_or(is_used, |driver| driver.is_current() && (is_used || driver.is_busy()))
+        };
         self.by_group.retain(|_, own| {
-            own.retain(|_, slot| slot.used.elapsed() < IDLE || is_busy(slot));
+            for (_, slot) in own.extract_if(|_, slot| !is_needed(slot)) {
+                if let Some(driver) = slot.driver.get() {
+                    driver.wake_members();
+                }
+            }
             !own.is_empty()
         });
     }

@@ -2,13 +2,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, BatchRange, SharePartition};
+use raftsman_coordinator::share_partition::{
+    AcquireRequest, Acquired, BatchRange, DeliveryRules, Limits, SharePartition,
+};
 use raftsman_net::Reservation;
 use raftsman_records::{RecordBatch, split_batches};
 use raftsman_replica::{DataWaker, FetchError, FetchRead, Fetched};
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
+use super::decoding::{self, count_acquired, decoded_bytes, is_mostly_skipped, only_acquired};
 use super::{Driver, ShareGroupSettings};
+use crate::quotas::CallerQuotas;
 use crate::reserved_read::read_reserved;
 
 /// The maximum number of attempts to acquire records from one partition before a share fetch moves on to the next. An
@@ -19,6 +23,10 @@ const FIRST_READ: usize = 16 * 1024;
 /// Limits each read to this multiple of the bytes read so far. The estimated read size would be too high if the first
 /// records were unusually large.
 const MAX_GROWTH: usize = 8;
+/// The most bytes that one inspection reads, unless its first batch is larger.
+const MAX_INSPECTED_BYTES: usize = 1 << 20;
+/// An inspection decodes at least this many of the records that it has read, since it is unknown how many will wait.
+const MIN_INSPECTED_RECORDS: usize = 256;
 
 #[cfg(test)]
 thread_local! {
@@ -26,10 +34,21 @@ thread_local! {
     pub(crate) static BYTES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
+/// A member's request for records of one partition.
+pub(crate) struct PartitionFetch<'a> {
+    pub settings: &'a ShareGroupSettings,
+    pub rules: DeliveryRules,
+    pub request: AcquireRequest<'a>,
+    pub max_bytes: usize,
+    /// The bytes that the response already has. If there are none, the first batch may exceed `max_bytes`.
+    pub response_bytes: usize,
+    pub quotas: &'a CallerQuotas,
+}
+
 /// Records that a member has acquired.
 #[derive(Debug, Default)]
 pub(crate) struct AcquiredBatches {
-    /// The whole batches that contain the acquired records, and possibly other records.
+    /// The batches that contain the acquired records, and possibly other records.
     pub records: Vec<Bytes>,
     pub acquired: Vec<Acquired>,
     /// Whether the partition's next batch did not fit into the response.
@@ -102,6 +121,11 @@ impl Reading {
         Some((step.min(space), step < space || self.takes_any_size()))
     }
 
+    /// Whether the read found batches, or that the records at its offset were deleted.
+    fn has_progressed(&self) -> bool {
+        !self.found.is_empty() || self.next < self.log_start
+    }
+
     fn takes_any_size(&self) -> bool {
         self.bytes == 0 && self.at_least_one
     }
@@ -145,43 +169,83 @@ impl Driver {
     /// check again, even if neither `news` nor the replica wakes it.
     pub async fn fetch(
         self: &Arc<Self>,
-        terms: &ShareGroupSettings,
-        wish: AcquireRequest<'_>,
-        (max_bytes, at_least_one): (usize, bool),
+        fetch: &PartitionFetch<'_>,
         news: DataWaker,
         memory: &mut Reservation,
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
-        let _turn = self.fetching.lock().await;
-        self.watch(wish.member, news, terms.limits);
+        let turn = self.fetching.lock().await;
+        let limits = self.watch(fetch.request.member, news, fetch.settings.limits);
         for _ in 0..MAX_READ_ATTEMPTS {
-            let plan = |machine: &mut SharePartition, now: MonotonicTime| {
-                machine.expire(now, &terms.limits);
-                let offsets = machine.offsets_to_read(&terms.limits, wish.max_records);
-                (machine.next_offset(&terms.limits), offsets, machine.next_deadline().map(|until| until.since(now)))
+            // An error in reading ahead is reported only after the records before it are delivered.
+            let ahead = match fetch.rules.needs_inspection() {
+                true => Box::pin(self.read_ahead(fetch, &limits, memory)).await,
+                false => Ok(None),
             };
-            let (from, offsets, until_a_lock_expires) = self.change(plan).0;
-            let Some(from) = from else { return Ok((AcquiredBatches::default(), until_a_lock_expires)) };
-            let mut reading = Reading::new(from, offsets, max_bytes, at_least_one);
-            self.read(terms, &mut reading, memory).await?;
-            if self.is_lost() {
-                return Err(ErrorCode::NotLeaderOrFollower);
-            }
-            let (acquired, _) = self.change(|machine, now| {
-                machine.trim(reading.log_start);
-                machine.acquire(now, &terms.limits, wish, from, &reading.found)
-            });
-            let is_response_full = reading.stop == Some(Stop::Full);
-            if !acquired.is_empty() {
-                let records = with_any(reading.batches, &acquired);
-                return Ok((AcquiredBatches { records, acquired, is_response_full }, Some(Duration::ZERO)));
-            }
-            if reading.found.is_empty() && from >= reading.log_start {
-                let look_again =
-                    if reading.stop == Some(Stop::End) { until_a_lock_expires } else { Some(Duration::ZERO) };
+            let plan = |machine: &mut SharePartition, now: MonotonicTime| {
+                machine.set_rules(fetch.rules);
+                machine.expire(now, &limits);
+                let max_records = machine.limit_request(&limits, fetch.request).max_records;
+                let next =
+                    machine.next_offset(&limits).map(|from| (from, machine.offsets_to_read(&limits, max_records)));
+                (next, machine.may_wait(&limits), machine.next_wake_up(now, &limits))
+            };
+            let (next, may_wait, wake_up) = self.change(plan).0;
+            let reading = if let Some((from, offsets)) = next {
+                let mut reading = Reading::new(from, offsets, fetch.max_bytes, fetch.response_bytes == 0);
+                self.read(fetch.settings, &mut reading, memory).await?;
+                if self.is_lost() {
+                    return Err(ErrorCode::NotLeaderOrFollower);
+                }
+                let (acquired, _) = self.change(|machine, now| {
+                    machine.trim(reading.log_start);
+                    machine.acquire(now, &limits, fetch.request, from, &reading.found)
+                });
+                if !acquired.is_empty() {
+                    drop(turn);
+                    return Ok((select(reading, acquired, may_wait, fetch.quotas).await?, Some(Duration::ZERO)));
+                }
+                reading
+            } else {
+                let Some(reading) = ahead? else { return Ok((AcquiredBatches::default(), wake_up)) };
+                reading
+            };
+            if !reading.has_progressed() {
+                let is_response_full = reading.stop == Some(Stop::Full);
+                let look_again = if reading.stop == Some(Stop::End) { wake_up } else { Some(Duration::ZERO) };
                 return Ok((AcquiredBatches { is_response_full, ..AcquiredBatches::default() }, look_again));
             }
         }
         Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
+    }
+
+    /// Passes the keys and timestamps of the next records to the state machine. Returns the finished read without its
+    /// batches, or `None` if the limits allow no read.
+    async fn read_ahead(
+        self: &Arc<Self>,
+        &PartitionFetch { settings, rules, quotas, response_bytes, .. }: &PartitionFetch<'_>,
+        limits: &Limits,
+        memory: &mut Reservation,
+    ) -> Result<Option<Reading>, ErrorCode> {
+        let (next, _) = self.change(|machine, _| {
+            machine.set_rules(rules);
+            machine.next_to_inspect(limits)
+        });
+        let Some((from, offsets)) = next else { return Ok(None) };
+        let mut reading = Reading::new(from, offsets, MAX_INSPECTED_BYTES, true);
+        self.read(settings, &mut reading, memory).await?;
+        let batches = std::mem::take(&mut reading.batches);
+        let found = reading.found.clone();
+        let bytes = batches.iter().map(decoded_bytes).sum();
+        let max_records = reading.wanted.max(MIN_INSPECTED_RECORDS);
+        let wall = self.shared.replicas.wall_time();
+        let inspect = move || decoding::inspect((&batches, &found), from, max_records, rules, wall);
+        let inspection = decoding::run(bytes, quotas, inspect).await?.map_err(|_| ErrorCode::CorruptMessage)?;
+        memory.keep(response_bytes);
+        self.change(|machine, _| {
+            machine.trim(reading.log_start);
+            machine.inspect(limits, &inspection);
+        });
+        Ok(Some(reading))
     }
 
     async fn read(
@@ -229,6 +293,27 @@ impl Driver {
     }
 }
 
+/// Selects the bytes to send. If records may wait, the acquired ones are scattered, so they are cut out of their batches.
+async fn select(
+    reading: Reading,
+    acquired: Vec<Acquired>,
+    may_wait: bool,
+    quotas: &CallerQuotas,
+) -> Result<AcquiredBatches, ErrorCode> {
+    let is_response_full = reading.stop == Some(Stop::Full);
+    let batches = with_any(reading.batches, &acquired);
+    if !may_wait {
+        let records = batches.into_iter().map(RecordBatch::into_bytes).collect();
+        return Ok(AcquiredBatches { records, acquired, is_response_full });
+    }
+    let bytes = batches.iter().filter(|batch| is_mostly_skipped(batch, &acquired)).map(decoded_bytes).sum();
+    let cut = move || {
+        let records = batches.iter().map(|batch| only_acquired(batch, &acquired)).collect();
+        AcquiredBatches { records, acquired, is_response_full }
+    };
+    decoding::run(bytes, quotas, cut).await
+}
+
 /// Parses the fetched bytes into batches.
 ///
 /// # Errors
@@ -252,13 +337,9 @@ pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
 }
 
 /// The batches that contain at least one acquired record.
-pub fn with_any(batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<Bytes> {
-    let has_any = |first: Offset, last: Offset| acquired.iter().any(|part| part.first <= last && part.last >= first);
+pub fn with_any(mut batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<RecordBatch> {
+    batches.retain(|batch| count_acquired(acquired, batch.base_offset(), batch.last_offset()) > 0);
     batches
-        .into_iter()
-        .filter(|batch| has_any(batch.base_offset(), batch.last_offset()))
-        .map(RecordBatch::into_bytes)
-        .collect()
 }
 
 #[cfg(test)]

@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn a_session_knows_its_next_request() {
         let sessions = Sessions::<u32>::new(2);
-        let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 10, keeps_dead_letters: false };
+        let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 10, ..Limits::DEFAULT };
         let member = |name: &'static str| Member { group: "g".into(), member: name.into() };
         let count = |requests: &mut u32| std::mem::replace(requests, *requests + 1);
         let ask = |name, epoch| {

@@ -1,7 +1,10 @@
-use raftsman_coordinator::share_partition::Limits;
+use std::time::Duration;
+
+use raftsman_coordinator::share_partition::{DeliveryRules, Limits};
 use raftsman_metadata::MetadataImage;
 use raftsman_replica::Isolation;
 use raftsman_settings::{ShareBegin, group};
+use raftsman_types::TopicId;
 
 use crate::config::ShareConfig;
 
@@ -12,18 +15,26 @@ pub(crate) struct ShareGroupSettings {
     pub isolation: Isolation,
     pub begins: ShareBegin,
     pub allows_renewal: bool,
+    pub is_ordered: bool,
 }
 
 impl ShareGroupSettings {
     pub fn of(image: &MetadataImage, config: &ShareConfig, group: &str) -> ShareGroupSettings {
         let deliveries = config.delivery_count.of(image.group_setting(group, group::SHARE_DELIVERY_COUNT_LIMIT));
         let dead_letter_topic = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
+        let waiting = image.group_setting(group, group::SHARE_PARTITION_MAX_WAITING_RECORDS);
+        let duration = |setting| {
+            image.group_setting(group, setting).map(|ms: i32| Duration::from_millis(ms.unsigned_abs().into()))
+        };
         ShareGroupSettings {
             limits: Limits {
                 lock: config.record_lock.of_group(image, group, group::SHARE_RECORD_LOCK_DURATION_MS),
                 deliveries: i16::try_from(deliveries).unwrap_or(i16::MAX),
                 records: config.record_locks.of(image.group_setting(group, group::SHARE_PARTITION_MAX_RECORD_LOCKS)),
                 keeps_dead_letters: dead_letter_topic.is_some_and(|name| !name.is_empty()),
+                waiting: waiting.map_or(Limits::DEFAULT.waiting, i64::from),
+                backoff: duration(group::SHARE_RETRY_BACKOFF_MS).unwrap_or(Limits::DEFAULT.backoff),
+                max_backoff: duration(group::SHARE_RETRY_BACKOFF_MAX_MS).unwrap_or(Limits::DEFAULT.max_backoff),
             },
             isolation: match image.group_setting(group, group::SHARE_ISOLATION_LEVEL) {
                 Some(level) if level.eq_ignore_ascii_case("read_committed") => Isolation::ReadCommitted,
@@ -31,8 +42,19 @@ impl ShareGroupSettings {
             },
             begins: image.group_setting(group, group::SHARE_AUTO_OFFSET_RESET).unwrap_or(ShareBegin::Latest),
             allows_renewal: image.group_setting(group, group::SHARE_RENEW_ACKNOWLEDGE_ENABLE) != Some(false),
+            is_ordered: is_ordered(image, group),
         }
     }
+
+    /// A group's rules for a topic. Each read looks them up, so that a fetch that has waited restores no old settings.
+    pub fn rules(image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
+        let delay_ms = image.topic(topic).and_then(|topic| image.delivery_delay_ms(topic));
+        DeliveryRules { delay_ms, is_ordered: is_ordered(image, group) }
+    }
+}
+
+fn is_ordered(image: &MetadataImage, group: &str) -> bool {
+    image.group_setting(group, group::SHARE_DELIVERY_ORDER).is_some_and(|order| order.trim() == "key")
 }
 
 #[cfg(test)]

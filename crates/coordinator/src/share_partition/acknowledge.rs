@@ -40,12 +40,15 @@ impl Acknowledgement {
 }
 
 impl AcknowledgedBatch {
-    /// Returns each acknowledgement with the first and last offset that it applies to.
+    /// Returns each run of equal acknowledgements with the first and last offset that it applies to.
     fn ranges(&self) -> impl Iterator<Item = (Offset, Offset, Acknowledgement)> {
         let is_one = self.kinds.len() == 1;
-        (self.first..)
-            .zip(&self.kinds)
-            .map(move |(offset, kind)| (offset, if is_one { self.last } else { offset }, *kind))
+        let mut next = self.first;
+        self.kinds.chunk_by(PartialEq::eq).map(move |run| {
+            let first = next;
+            next += run.len() as i64;
+            (first, if is_one { self.last } else { next - 1 }, run[0])
+        })
     }
 
     fn check(&self) -> Result<(), ErrorCode> {
@@ -81,32 +84,24 @@ impl SharePartition {
             let first = batch.first.max(self.log_start);
             let is_held = first >= self.start
                 && batch.last < self.end
-                && self.spans.within(first..=batch.last).all(|(_, _, span)| span.status.is_held_by(member));
+                && self.spans.overlapping(first..=batch.last).all(|(_, span)| span.status.is_held_by(member));
             if batch.last >= self.log_start && !is_held {
                 return Err(ErrorCode::InvalidRecordState);
             }
         }
-        let mut has_changed = false;
         for (first, last, kind) in batches.iter().flat_map(AcknowledgedBatch::ranges) {
-            self.spans.change(first.max(self.start)..=last, |span| {
-                if !span.status.is_held_by(member) {
-                    return;
-                }
-                span.status = match kind {
+            self.transition(first, last, &|span| {
+                let Status::Acquired { member, .. } = &span.status else { return None };
+                Some(match kind {
                     Acknowledgement::Accept => Status::Acknowledged,
                     Acknowledgement::Gap => Status::Archived,
                     Acknowledgement::Reject => given_up(limits, true),
-                    Acknowledgement::Release => released(span.deliveries, limits),
-                    Acknowledgement::Renew => {
-                        let Status::Acquired { member, .. } = &span.status else { return };
-                        Status::Acquired { member: member.clone(), until: now + limits.lock }
-                    }
-                };
-                has_changed |= kind != Acknowledgement::Renew;
+                    Acknowledgement::Release => released(now, span, limits),
+                    Acknowledgement::Renew => Status::Acquired { member: member.clone(), until: now + limits.lock },
+                })
             });
         }
         self.advance();
-        self.changes += u64::from(has_changed);
         Ok(())
     }
 }

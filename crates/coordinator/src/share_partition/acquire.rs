@@ -1,12 +1,14 @@
 use raftsman_protocol::Str;
 use raftsman_types::{MonotonicTime, Offset};
 
-use super::spans::Span;
-use super::{Limits, SharePartition, Status};
+use super::{Kind, Limits, SharePartition, Span, Status};
 
 /// Keeps a share fetch from reading mostly records that it cannot acquire. In one log read, the unavailable offsets may
 /// outnumber the available ones by at most this many.
 const MAX_SKIPPED_OFFSETS: i64 = 16;
+/// With order by key, the most records in a member's first fetch. The allowance grows by the records that the member
+/// acquires, so the first member to start does not lock all keys before the others have joined.
+const FIRST_ALLOWANCE: i64 = 8;
 
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +47,19 @@ struct Acquisition {
 }
 
 impl SharePartition {
+    /// Reduces a request to what the member may acquire. With order by key, that is an equal share of the deliverable
+    /// records, because a member that held a record of every key would leave the others idle.
+    pub fn limit_request<'a>(&mut self, limits: &Limits, request: AcquireRequest<'a>) -> AcquireRequest<'a> {
+        let max_records = request.max_records.min(self.free_locks(limits));
+        if !self.rules.is_ordered {
+            return AcquireRequest { max_records, ..request };
+        }
+        let allowance = *self.allowances.entry(request.member.detached()).or_insert(FIRST_ALLOWANCE);
+        let deliverable = self.spans.count(Kind::Available) + self.spans.count(Kind::Acquired);
+        let share = (deliverable.min(limits.records) / self.allowances.len() as i64).max(1);
+        AcquireRequest { max_records: max_records.min(allowance).min(share), is_strict: true, ..request }
+    }
+
     /// Returns how many offsets to read, starting at [`next_offset`](Self::next_offset), to acquire up to `max_records`
     /// records within the limits. The range ends before a long run of unavailable offsets, which would be wasteful to
     /// read. The next fetch gets the records after that run.
@@ -54,7 +69,7 @@ impl SharePartition {
         let mut available = 0;
         let mut end = from;
         let is_near = |next: Offset, available: i64| next - from - available <= available + MAX_SKIPPED_OFFSETS;
-        for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
+        for (first, span) in self.spans.of_kind(Kind::Available) {
             if !is_near(first, available) {
                 return end - from;
             }
@@ -67,7 +82,7 @@ impl SharePartition {
                 break;
             }
         }
-        let new = left.min(limits.records - (self.end - self.start));
+        let new = left.min(self.capacity(limits)).min(self.acquirable_end() - self.end);
         if new > 0 && is_near(self.end, available) { self.end + new - from } else { end - from }
     }
 
@@ -81,6 +96,7 @@ impl SharePartition {
         from: Offset,
         found: &[BatchRange],
     ) -> Vec<Acquired> {
+        let request = self.limit_request(limits, request);
         let mut taken = Acquisition { records: Vec::new(), count: 0, left: None };
         let status = Status::Acquired { member: request.member.clone(), until: now + limits.lock };
         let mut next = from.max(self.start);
@@ -98,93 +114,81 @@ impl SharePartition {
             if taken.left == Some(0) || taken.count >= request.max_records {
                 break;
             }
-            self.take_again(first, batch.last, limits, request, &status, &mut taken);
-            self.take_new(first, batch.last, limits, request, &status, &mut taken);
+            let last = batch.last.min(self.acquirable_end() - 1);
+            self.take_available(first, last, limits, request, &status, &mut taken);
+            self.take_new(first, last, limits, request, &mut taken);
         }
-        for new in taken.records.iter().filter(|acquired| acquired.deliveries == 1) {
-            self.spans.change(new.first..=new.last, |span| span.together = new.last - new.first + 1);
+        for &Acquired { first, last, deliveries } in taken.records.iter().filter(|acquired| acquired.deliveries == 1) {
+            self.spans.set(first, Span { last, status: status.clone(), deliveries, together: last - first + 1 });
+        }
+        if let Some(allowance) = self.allowances.get_mut(request.member) {
+            *allowance = allowance.saturating_add(taken.count);
         }
         self.advance();
         taken.records
     }
 
-    /// Acquires records of one batch that were delivered before.
-    fn take_again(
+    /// Acquires records of one batch that were delivered or inspected before.
+    fn take_available(
         &mut self,
-        first: Offset,
-        last: Offset,
+        mut from: Offset,
+        to: Offset,
         limits: &Limits,
         request: AcquireRequest<'_>,
         status: &Status,
         taken: &mut Acquisition,
     ) {
-        let available: Vec<(Offset, Offset, i16, i64)> = self
-            .spans
-            .within(first..=last)
-            .filter(|(_, _, span)| span.status == Status::Available)
-            .map(|(first, last, span)| (first, last, span.deliveries, span.together))
-            .collect();
-        for (first, last, before, together) in available {
+        while let Some((first, &Span { last, deliveries: before, together, .. })) = self.spans.available_from(from)
+            && first <= to
+        {
             let few = redelivery_batch_limit(limits.deliveries, before, together);
             if few == Some(1) && taken.count > 0 {
                 taken.left = Some(0);
             }
             taken.left = taken.left.or(few);
             let remaining = if request.is_strict { request.max_records - taken.count } else { i64::MAX };
-            let last = last.min(first.saturating_add(remaining.min(taken.left.unwrap_or(i64::MAX)) - 1));
+            let last = last.min(to).min(first.saturating_add(remaining.min(taken.left.unwrap_or(i64::MAX)) - 1));
             if last < first {
                 return;
             }
             let deliveries = before.saturating_add(1);
-            self.spans.change(first..=last, |span| {
-                span.status = status.clone();
-                span.deliveries = deliveries;
-            });
+            self.spans.set(first, Span { last, status: status.clone(), deliveries, together });
+            from = last + 1;
             taken.add(Acquired { first, last, deliveries }, request.batch_size);
             taken.left = taken.left.map(|left| left - (last - first + 1));
         }
     }
 
-    /// Acquires records of one batch that were never delivered.
+    /// Acquires records of one batch that lie beyond `end`. The caller adds their spans, once for all batches.
     fn take_new(
         &mut self,
         first: Offset,
         last: Offset,
         limits: &Limits,
         request: AcquireRequest<'_>,
-        status: &Status,
         taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
         let remaining = if request.is_strict { request.max_records - taken.count } else { i64::MAX };
         let last = last.min(first.saturating_add(remaining - 1));
-        if taken.left.is_none() && first == self.end && first <= last && self.end - self.start < limits.records {
-            self.spans.push(first, Span { last, status: status.clone(), deliveries: 1, together: last - first + 1 });
+        if taken.left.is_none() && first == self.end && first <= last && self.capacity(limits) > 0 {
             self.end = last + 1;
             taken.add(Acquired { first, last, deliveries: 1 }, request.batch_size);
         }
     }
 
     /// Archives offsets that have no record, or whose records members may not see.
-    fn finish_unseen(&mut self, first: Offset, last: Offset) {
+    pub(super) fn finish_unseen(&mut self, first: Offset, last: Offset) {
         let first = first.max(self.start);
         if first > last {
             return;
         }
-        let mut has_changed = false;
-        self.spans.change(first..=last.min(self.end - 1), |span| {
-            if span.status == Status::Available {
-                span.status = Status::Archived;
-                has_changed = true;
-            }
-        });
-        if last >= self.end && first <= self.end {
-            let together = last - self.end + 1;
-            self.spans.push(self.end, Span { last, status: Status::Archived, deliveries: 0, together });
-            self.end = last + 1;
-            has_changed = true;
+        if first <= self.end {
+            self.extend_to(last);
         }
-        self.changes += u64::from(has_changed);
+        self.transition(first, last, &|span| {
+            (span.status == Status::Available || span.status.is_waiting()).then_some(Status::Archived)
+        });
     }
 }
 

@@ -1,6 +1,6 @@
 use raftsman_types::Offset;
 
-use super::{Limits, SharePartition, Status};
+use super::{Kind, Limits, SharePartition, Status};
 
 /// Consecutive records that will not be redelivered, and must be written to the group's dead-letter topic (KIP-1191).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub struct DeadLetters {
 impl SharePartition {
     /// The first range of records that must be written to the dead-letter topic.
     pub fn dead_letters(&self) -> Option<DeadLetters> {
-        self.spans.iter().find_map(|(first, span)| match span.status {
+        self.spans.first_of(Kind::Archiving).and_then(|(first, span)| match span.status {
             Status::Archiving { is_rejected } => {
                 Some(DeadLetters { first, last: span.last, deliveries: span.deliveries, is_rejected })
             }
@@ -25,15 +25,10 @@ impl SharePartition {
 
     /// Archives the records up to `last`, after they were written to the dead-letter topic.
     pub fn archive(&mut self, letters: &DeadLetters, last: Offset) {
-        let mut has_changed = false;
-        self.spans.change(letters.first.max(self.start)..=last, |span| {
-            if matches!(span.status, Status::Archiving { .. }) {
-                span.status = Status::Archived;
-                has_changed = true;
-            }
+        self.transition(letters.first, last, &|span| {
+            matches!(span.status, Status::Archiving { .. }).then_some(Status::Archived)
         });
         self.advance();
-        self.changes += u64::from(has_changed);
     }
 }
 

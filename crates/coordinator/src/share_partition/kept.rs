@@ -1,10 +1,10 @@
 use raftsman_types::{ErrorCode, Offset};
 
-use super::{Limits, SharePartition, StateBatch};
-use crate::share_state::{Change, NOT_BEGUN, Stored};
+use super::{Limits, SharePartition, Span, StateBatch, Status};
+use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, Change, NOT_BEGUN, Stored};
 
 /// A share partition as its leader holds it for one leader epoch: the delivery state, and how much of that state the
-/// share coordinator has persisted. At most one write is in flight, and each write contains the whole state.
+/// share coordinator has persisted. At most one write is in flight, and each write contains all unconfirmed changes.
 #[derive(Debug)]
 pub struct KeptPartition {
     machine: SharePartition,
@@ -67,7 +67,7 @@ impl KeptPartition {
         self.is_writing
     }
 
-    /// Returns the current change count and the state to persist. If everything is already persisted, returns `None`
+    /// Returns the current change count and the changes to persist. If everything is persisted, returns `None`
     /// and records that no write is in flight.
     pub fn next_write(&mut self) -> Option<(u64, Change)> {
         let changes = self.machine.changes();
@@ -77,17 +77,50 @@ impl KeptPartition {
             leader_epoch: self.leader_epoch,
             start: self.machine.start(),
             finished_count: self.machine.finished_count(),
-            batches: self.machine.batches(),
+            batches: self.unstored_batches(),
         };
         self.is_writing.then_some((changes, change))
     }
 
     /// Records that the share coordinator has stored everything up to this change.
     pub fn written(&mut self, changes: u64) {
-        self.stored = changes;
+        while self.stored < changes
+            && let Some(range) = self.machine.unstored.pop_front()
+        {
+            self.stored += 1;
+            if range.is_finished {
+                self.machine.free_keys(range.first, range.last);
+            }
+        }
+    }
+
+    pub fn state_epoch(&self) -> i32 {
+        self.state_epoch
     }
 
     pub fn has_stored(&self, change: u64) -> bool {
         self.stored >= change
     }
+
+    /// The spans with unconfirmed changes. They are written whole, so that the coordinator merges finished ranges too.
+    fn unstored_batches(&self) -> Vec<StateBatch> {
+        let SharePartition { unstored, spans, .. } = &self.machine;
+        let changed = unstored.iter().flat_map(|range| spans.overlapping(range.first..=range.last));
+        let mut batches: Vec<StateBatch> = changed.filter_map(state_batch).collect();
+        batches.sort_unstable_by_key(|batch| batch.first);
+        batches.dedup();
+        batches
+    }
+}
+
+/// The stored form of a span. Waiting and acquired records are stored as available, without the current delivery.
+pub(super) fn state_batch((first, span): (Offset, &Span)) -> Option<StateBatch> {
+    let (state, deliveries) = match span.status {
+        Status::Available | Status::Backoff(_) | Status::Delayed(_) | Status::Blocked => (AVAILABLE, span.deliveries),
+        Status::Acquired { .. } => (AVAILABLE, span.deliveries - 1),
+        Status::Acknowledged => (ACKNOWLEDGED, span.deliveries),
+        Status::Archiving { .. } => (ARCHIVING, span.deliveries),
+        Status::Archived => (ARCHIVED, span.deliveries),
+    };
+    (state != AVAILABLE || deliveries > 0).then_some(StateBatch { first, last: span.last, state, deliveries })
 }

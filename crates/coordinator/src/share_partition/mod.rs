@@ -1,38 +1,54 @@
 //! The delivery state of one partition's records for a share group (KIP-932), kept by the partition leader.
 //!
-//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, or
+//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, waiting, or
 //! finished. Records that are in the same state form a *span*. Members acquire available records
 //! for a limited time, and then acknowledge them. Nothing is rolled back: an acknowledgement takes
 //! effect immediately, and is confirmed when the share coordinator has stored it. A leader that
 //! cannot store it drops the whole machine and loads it again.
 //!
+//! A record waits for a retry (`backoff`), or for its due time or its key (`inspect`). Waiting records have a limit of
+//! their own and finished records have none, so one unfinished record does not stop the partition.
+//!
 //! A [`KeptPartition`] tracks which changes the share coordinator still has to store, and restores the state that the
 //! previous leader stored.
 //!
 //! The caller passes the current time as `now`, and must call [`SharePartition::expire`] before any other
-//! time-dependent method.
+//! time-dependent method. If the topic has a delay, the same applies to [`SharePartition::set_wall_time`].
 
 mod acknowledge;
 mod acquire;
+mod backoff;
 mod dead_letters;
+mod inspect;
 mod kept;
+mod keys;
 mod spans;
 #[cfg(test)]
 mod tests;
+mod waiting;
 
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{ErrorCode, MonotonicTime, Offset};
+use raftsman_types::{ErrorCode, MonotonicTime, Offset, WallTime};
 
 pub use acknowledge::{AcknowledgedBatch, Acknowledgement};
 pub use acquire::{AcquireRequest, Acquired, BatchRange};
+use backoff::released;
 pub use dead_letters::DeadLetters;
 use dead_letters::given_up;
+pub use inspect::{DeliveryRules, InspectedRecords, Inspection};
 pub use kept::KeptPartition;
-use spans::{Span, Spans};
+use keys::KeyQueues;
+use spans::{Kind, Span, Spans, Status};
+pub use waiting::{Readiness, WaitingSummary};
 
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
+
+/// The leader stops reading ahead at this many unfinished records. Each of them and the finished range after it take 40
+/// bytes in a snapshot, which must fit into a batch of 1 MiB.
+const MAX_UNFINISHED: i64 = 24_000;
 
 /// The share group settings that govern record delivery from a share partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,41 +57,67 @@ pub struct Limits {
     pub lock: Duration,
     /// The maximum number of delivery attempts for a record.
     pub deliveries: i16,
-    /// The maximum number of in-flight records, counted from the start offset to the last acquired record.
+    /// The maximum number of in-flight records: those that were read, and neither wait nor are finished.
     pub records: i64,
     /// Whether rejected and undeliverable records are written to a dead-letter topic before they are archived.
     pub keeps_dead_letters: bool,
+    /// The number of waiting records at which the leader stops reading ahead.
+    pub waiting: i64,
+    /// The wait before a record's second delivery. It doubles with each attempt, up to `max_backoff`.
+    pub backoff: Duration,
+    pub max_backoff: Duration,
 }
 
-/// One share group's delivery state for one partition: which records are available, acquired or finished.
-#[derive(Debug, Clone, PartialEq)]
+impl Limits {
+    /// The defaults of the group settings.
+    pub const DEFAULT: Limits = Limits {
+        lock: Duration::from_secs(30),
+        deliveries: 5,
+        records: 2_000,
+        keeps_dead_letters: false,
+        waiting: 10_000,
+        backoff: Duration::ZERO,
+        max_backoff: Duration::from_secs(300),
+    };
+
+    /// The limits for releasing the records of a member that closes its session, which is not a failure.
+    pub fn without_backoff(self) -> Limits {
+        Limits { backoff: Duration::ZERO, ..self }
+    }
+}
+
+/// A share group's delivery state in one partition: which records are available, acquired, waiting or finished.
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct SharePartition {
     /// The delivery state of every offset from `start` to `end`.
     spans: Spans,
     start: Offset,
-    /// The offset after the last record that was acquired or finished.
+    /// The offset after the last record that was inspected, acquired or finished.
     end: Offset,
     /// Acknowledgements below this offset are ignored, because the records were deleted from the log. It is set to the
     /// log start offset whenever that moves past `start`, and is 0 until then.
     log_start: Offset,
     /// Counts the changes that have to be stored.
     changes: u64,
+    /// The latest changes, which the share coordinator has not confirmed yet.
+    unstored: VecDeque<ChangedRange>,
+    rules: DeliveryRules,
+    /// The rules were applied to the unfinished records below this offset.
+    inspected: Offset,
+    keys: KeyQueues,
+    /// With order by key, the most records that each member may acquire in its next fetch.
+    allowances: BTreeMap<Str, i64>,
+    wall: WallTime,
+    /// The latest due time of the records that were found to be due.
+    latest_due: Option<WallTime>,
+    removed: u64,
 }
 
-/// The delivery state of a record.
-#[derive(Debug, Clone, PartialEq)]
-enum Status {
-    Available,
-    Acquired {
-        member: Str,
-        until: MonotonicTime,
-    },
-    Acknowledged,
-    /// The record will not be redelivered, but is not in the dead-letter topic yet.
-    Archiving {
-        is_rejected: bool,
-    },
-    Archived,
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct ChangedRange {
+    first: Offset,
+    last: Offset,
+    is_finished: bool,
 }
 
 impl SharePartition {
@@ -84,7 +126,7 @@ impl SharePartition {
     /// # Errors
     /// UNKNOWN_SERVER_ERROR if the batches overlap or have an invalid state.
     pub fn load(start: Offset, batches: &[StateBatch], limits: &Limits) -> Result<SharePartition, ErrorCode> {
-        let mut loaded = SharePartition { spans: Spans::default(), start, end: start, log_start: 0, changes: 0 };
+        let mut loaded = SharePartition { start, end: start, ..SharePartition::default() };
         for batch in batches.iter().filter(|batch| batch.last >= start) {
             let first = batch.first.max(start);
             if first < loaded.end || batch.last < first {
@@ -97,13 +139,9 @@ impl SharePartition {
                 ARCHIVED => Status::Archived,
                 _ => return Err(ErrorCode::UnknownServerError),
             };
-            if first > loaded.end {
-                let together = first - loaded.end;
-                let never = Span { last: first - 1, status: Status::Available, deliveries: 0, together };
-                loaded.spans.push(loaded.end, never);
-            }
+            loaded.extend_to(first - 1);
             let together = batch.last - first + 1;
-            loaded.spans.push(first, Span { last: batch.last, status, deliveries: batch.deliveries, together });
+            loaded.spans.set(first, Span { last: batch.last, status, deliveries: batch.deliveries, together });
             loaded.end = batch.last + 1;
         }
         loaded.advance();
@@ -115,7 +153,7 @@ impl SharePartition {
         self.start
     }
 
-    /// The offset after the last record that was acquired or finished.
+    /// The offset after the last record that was inspected, acquired or finished.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -127,110 +165,137 @@ impl SharePartition {
 
     /// The number of acknowledged or archived records from `start` on.
     pub fn finished_count(&self) -> i32 {
-        let finished = self.spans.iter().filter(|(_, span)| span.status.is_finished());
-        i32::try_from(finished.map(|(first, span)| span.last - first + 1).sum::<i64>()).unwrap_or(i32::MAX)
+        i32::try_from(self.spans.count(Kind::Finished)).unwrap_or(i32::MAX)
     }
 
-    /// The state batches to persist. Acquired records are stored as available, without counting the current delivery.
-    pub fn batches(&self) -> Vec<StateBatch> {
-        let stored = |(first, span): (Offset, &Span)| {
-            let (state, deliveries) = match span.status {
-                Status::Available => (AVAILABLE, span.deliveries),
-                Status::Acquired { .. } => (AVAILABLE, span.deliveries - 1),
-                Status::Acknowledged => (ACKNOWLEDGED, span.deliveries),
-                Status::Archiving { .. } => (ARCHIVING, span.deliveries),
-                Status::Archived => (ARCHIVED, span.deliveries),
-            };
-            let batch = StateBatch { first, last: span.last, state, deliveries };
-            (state != AVAILABLE || deliveries > 0).then_some(batch)
-        };
-        self.spans.iter().filter_map(stored).collect()
+    /// The whole state, as the share coordinator has it once all changes are stored.
+    #[cfg(test)]
+    pub(crate) fn batches(&self) -> Vec<StateBatch> {
+        self.spans.overlapping(self.start..=self.end).filter_map(kept::state_batch).collect()
     }
 
-    /// The next offset to acquire; `None` while the limit of in-flight records is reached.
+    /// The next offset to acquire; `None` while a limit is reached or records must be inspected first.
     pub fn next_offset(&self, limits: &Limits) -> Option<Offset> {
-        let available = self.spans.iter().find(|(_, span)| span.status == Status::Available).map(|(first, _)| first);
-        available.or_else(|| (self.end - self.start < limits.records).then_some(self.end))
+        let available = self.spans.first_of(Kind::Available).map(|(first, _)| first);
+        let next = available.or_else(|| (self.capacity(limits) > 0).then_some(self.end))?;
+        (next < self.acquirable_end() && self.free_locks(limits) > 0).then_some(next)
     }
 
-    /// When the next lock on a record expires.
-    pub fn next_deadline(&self) -> Option<MonotonicTime> {
-        let until = |span: &Span| match span.status {
-            Status::Acquired { until, .. } => Some(until),
-            _ => None,
-        };
-        self.spans.iter().filter_map(|(_, span)| until(span)).min()
-    }
-
-    /// Releases the records whose acquisition locks have expired.
+    /// Releases the records whose acquisition locks have expired, and makes those available whose backoff has ended.
     pub fn expire(&mut self, now: MonotonicTime, limits: &Limits) {
-        if self.next_deadline().is_none_or(|first| first > now) {
-            return;
-        }
-        self.spans.change_all(|span| {
-            if matches!(span.status, Status::Acquired { until, .. } if until <= now) {
-                span.status = released(span.deliveries, limits);
+        for kind in [Kind::Acquired, Kind::Backoff] {
+            while let Some((first, span)) = self.spans.first_of(kind)
+                && let Some(deadline) = span.status.deadline().filter(|deadline| *deadline <= now)
+            {
+                let status = if kind == Kind::Acquired { released(deadline, span, limits) } else { Status::Available };
+                self.transition(first, span.last, &|_| Some(status.clone()));
+                self.advance();
             }
-        });
-        self.advance();
-        self.changes += 1;
+        }
     }
 
     /// Releases the records of a member that has left or was lost.
-    pub fn release(&mut self, member: &str, limits: &Limits) {
-        let mut has_changed = false;
-        self.spans.change_all(|span| {
-            if span.status.is_held_by(member) {
-                span.status = released(span.deliveries, limits);
-                has_changed = true;
-            }
-        });
+    pub fn release(&mut self, now: MonotonicTime, member: &Str, limits: &Limits) {
+        self.allowances.remove(member);
+        let held = self.spans.of_kind(Kind::Acquired).filter(|(_, span)| span.status.is_held_by(member));
+        let held: Vec<(Offset, Offset)> = held.map(|(first, span)| (first, span.last)).collect();
+        for (first, last) in held {
+            self.transition(first, last, &|span| Some(released(now, span, limits)));
+        }
         self.advance();
-        self.changes += u64::from(has_changed);
-    }
-
-    /// Whether any record between the start and end offsets is available for acquisition.
-    pub fn has_available(&self) -> bool {
-        self.spans.iter().any(|(_, span)| span.status == Status::Available)
     }
 
     /// Whether any member holds records.
     pub fn is_held(&self) -> bool {
-        self.next_deadline().is_some()
+        self.spans.count(Kind::Acquired) > 0
+    }
+
+    /// Whether the settings can make records wait.
+    pub fn may_wait(&self, limits: &Limits) -> bool {
+        self.rules.needs_inspection() || !limits.backoff.is_zero()
     }
 
     /// Drops the records before the log's new start.
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
-            self.spans.remove_before(log_start);
+            let waiting = self.waiting_count();
+            self.spans.clear(self.start, log_start - 1);
+            self.removed += waiting.abs_diff(self.waiting_count());
+            self.record_change(ChangedRange { first: self.start, last: log_start - 1, is_finished: true });
             self.start = log_start;
             self.log_start = log_start;
             self.end = self.end.max(log_start);
             self.advance();
-            self.changes += 1;
         }
+    }
+
+    /// How many records beyond `end` the limits allow.
+    fn capacity(&self, limits: &Limits) -> i64 {
+        let waiting = self.waiting_count();
+        if waiting >= limits.waiting {
+            0
+        } else {
+            (limits.records + waiting).min(MAX_UNFINISHED) - self.unfinished_count()
+        }
+    }
+
+    /// How many more records members may hold. Unless records wait, [`capacity`](Self::capacity) enforces the limit.
+    fn free_locks(&self, limits: &Limits) -> i64 {
+        if self.may_wait(limits) { limits.records - self.spans.count(Kind::Acquired) } else { i64::MAX }
+    }
+
+    fn unfinished_count(&self) -> i64 {
+        self.end - self.start - self.spans.count(Kind::Finished)
+    }
+
+    /// Members may acquire only offsets below this one.
+    fn acquirable_end(&self) -> Offset {
+        if self.rules.needs_inspection() { self.inspected } else { Offset::MAX }
+    }
+
+    /// Adds the offsets from `end` to `last` as available.
+    fn extend_to(&mut self, last: Offset) {
+        if last >= self.end {
+            self.spans.set(self.end, Span::undelivered(last));
+            self.end = last + 1;
+        }
+    }
+
+    /// Gives each span within `from..=to` the status that `next` returns for it, if any.
+    fn transition(&mut self, from: Offset, to: Offset, next: &dyn Fn(&Span) -> Option<Status>) {
+        let mut first = from.max(self.start);
+        while first <= to
+            && let Some((_, span)) = self.spans.at(first)
+        {
+            let last = span.last.min(to);
+            let span = Span { last, ..span.clone() };
+            if let Some(status) = next(&span) {
+                let is_acquired = |status: &Status| matches!(status, Status::Acquired { .. });
+                if status.is_finished() || is_acquired(&span.status) && !is_acquired(&status) {
+                    self.record_change(ChangedRange { first, last, is_finished: status.is_finished() });
+                }
+                let is_available = status == Status::Available;
+                self.spans.set(first, Span { status, ..span });
+                if is_available {
+                    self.block_behind_keys(first, last);
+                }
+            }
+            first = last + 1;
+        }
+    }
+
+    fn record_change(&mut self, range: ChangedRange) {
+        self.changes += 1;
+        self.unstored.push_back(range);
     }
 
     /// Advances the start offset past acknowledged and archived records.
     fn advance(&mut self) {
-        while let Some((_, last)) = self.spans.first().filter(|(span, _)| span.status.is_finished()) {
-            self.spans.remove_before(last + 1);
+        if let Some((first, &Span { last, .. })) =
+            self.spans.at(self.start).filter(|(_, span)| span.status.is_finished())
+        {
+            self.spans.clear(first, last);
             self.start = last + 1;
         }
     }
-}
-
-impl Status {
-    fn is_finished(&self) -> bool {
-        matches!(self, Status::Acknowledged | Status::Archived)
-    }
-
-    fn is_held_by(&self, by: &str) -> bool {
-        matches!(self, Status::Acquired { member, .. } if *member == *by)
-    }
-}
-
-/// The status of a record that a member has released.
-fn released(deliveries: i16, limits: &Limits) -> Status {
-    if deliveries >= limits.deliveries { given_up(limits, false) } else { Status::Available }
 }

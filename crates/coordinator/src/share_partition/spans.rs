@@ -1,9 +1,42 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use raftsman_types::Offset;
+use raftsman_protocol::Str;
+use raftsman_types::{MonotonicTime, Offset, WallTime};
 
-use super::Status;
+/// The delivery state of a record.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum Status {
+    Available,
+    Acquired {
+        member: Str,
+        until: MonotonicTime,
+    },
+    /// The record waits for its next delivery attempt.
+    Backoff(MonotonicTime),
+    /// The record waits for its due time.
+    Delayed(WallTime),
+    /// The record waits for an earlier record with the same key.
+    Blocked,
+    Acknowledged,
+    /// The record will not be redelivered, but is not in the dead-letter topic yet.
+    Archiving {
+        is_rejected: bool,
+    },
+    Archived,
+}
+
+/// The classes of [`Status`] by which spans are indexed and counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Available,
+    Acquired,
+    Backoff,
+    Delayed,
+    Blocked,
+    Archiving,
+    Finished,
+}
 
 /// Consecutive records that are in the same state.
 #[derive(Debug, Clone, PartialEq)]
@@ -16,94 +49,152 @@ pub(super) struct Span {
     pub together: i64,
 }
 
-/// Spans by their first offsets, without gaps. Adjacent spans with equal state are merged.
+/// Spans without gaps. Adjacent spans are merged if their state is equal or both are finished, so there are at most two
+/// spans for each unfinished record.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Spans(BTreeMap<Offset, Span>);
+pub(super) struct Spans {
+    by_first: BTreeMap<Offset, Span>,
+    /// The kind, deadline and first offset of each span.
+    index: BTreeSet<(Kind, i64, Offset)>,
+    /// The number of records of each kind.
+    counts: [i64; Kind::Finished as usize + 1],
+}
 
 impl Spans {
-    pub fn iter(&self) -> impl Iterator<Item = (Offset, &Span)> {
-        self.0.iter().map(|(first, span)| (*first, span))
+    /// The number of records of a kind.
+    pub fn count(&self, kind: Kind) -> i64 {
+        self.counts[kind as usize]
     }
 
-    /// The first span and its last offset.
-    pub fn first(&self) -> Option<(&Span, Offset)> {
-        self.0.first_key_value().map(|(_, span)| (span, span.last))
+    /// The spans of a kind with their first offsets, ordered by deadline and then by offset.
+    pub fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (Offset, &Span)> {
+        let entries = self.index.range((kind, i64::MIN, Offset::MIN)..=(kind, i64::MAX, Offset::MAX));
+        entries.filter_map(|(_, _, first)| self.at(*first))
     }
 
-    /// Appends a span, or extends the last span if both have the same state.
-    pub fn push(&mut self, first: Offset, span: Span) {
-        match self.0.last_entry() {
-            Some(mut last) if last.get().is_like(&span) => last.get_mut().last = span.last,
-            _ => drop(self.0.insert(first, span)),
-        }
+    pub fn first_of(&self, kind: Kind) -> Option<(Offset, &Span)> {
+        if self.count(kind) == 0 { None } else { self.of_kind(kind).next() }
     }
 
-    pub fn remove_before(&mut self, offset: Offset) {
-        self.split(offset);
-        self.0 = self.0.split_off(&offset);
+    /// The first available offset at or after `from`, and its span.
+    pub fn available_from(&self, from: Offset) -> Option<(Offset, &Span)> {
+        let (begin, _) = self.at(from)?;
+        let (_, _, first) = self.index.range((Kind::Available, 0, begin)..=(Kind::Available, 0, Offset::MAX)).next()?;
+        self.at(*first).map(|(first, span)| (first.max(from), span))
     }
 
-    /// Returns the spans that overlap `range`, each with its first and last offset clamped to the range.
-    pub fn within(&self, range: RangeInclusive<Offset>) -> impl Iterator<Item = (Offset, Offset, &Span)> {
+    /// The span that contains an offset, with the span's first offset.
+    pub fn at(&self, offset: Offset) -> Option<(Offset, &Span)> {
+        let (first, span) = self.by_first.range(..=offset).next_back()?;
+        (span.last >= offset).then_some((*first, span))
+    }
+
+    /// The spans that overlap `range`, with their first offsets.
+    pub fn overlapping(&self, range: RangeInclusive<Offset>) -> impl Iterator<Item = (Offset, &Span)> {
         let (from, to) = range.into_inner();
-        let begin = self.0.range(..=from).next_back().map_or(from, |(first, _)| *first);
-        let spans = self.0.range(begin..=to.max(begin)).filter(move |(first, span)| span.last >= from && **first <= to);
-        spans.map(move |(first, span)| ((*first).max(from), span.last.min(to), span))
+        let begin = self.at(from).map_or(from, |(first, _)| first);
+        let spans = self.by_first.range(begin..).map(|(first, span)| (*first, span));
+        spans.take_while(move |(first, _)| from.max(*first) <= to)
     }
 
-    /// Changes the spans within a range. Spans that cross the range's bounds are split.
-    pub fn change(&mut self, range: RangeInclusive<Offset>, mut change: impl FnMut(&mut Span)) {
-        let (from, to) = range.into_inner();
-        if from > to {
-            return;
+    /// Sets the state of the offsets from `first` to `span.last`.
+    pub fn set(&mut self, mut first: Offset, mut span: Span) {
+        self.clear(first, span.last);
+        for adjacent in [first - 1, span.last + 1] {
+            let Some((begin, other)) = self.at(adjacent).filter(|(_, other)| other.is_like(&span)) else { continue };
+            first = first.min(begin);
+            let last = span.last.max(other.last);
+            if other.precedence() > span.precedence() {
+                span = other.clone();
+            }
+            span.last = last;
+            self.remove(begin);
         }
-        self.split(from);
-        self.split(to + 1);
-        self.0.range_mut(from..=to).for_each(|(_, span)| change(span));
-        self.join(from, to + 1);
+        self.insert(first, span);
     }
 
-    pub fn change_all(&mut self, mut change: impl FnMut(&mut Span)) {
-        self.0.values_mut().for_each(&mut change);
-        self.join(Offset::MIN, Offset::MAX);
-    }
-
-    /// Splits the span that contains offset `at`, if any, so that a new span begins at `at`.
-    fn split(&mut self, at: Offset) {
-        let Some((_, span)) = self.0.range_mut(..at).next_back() else { return };
-        if span.last >= at {
-            let rest = span.clone();
-            span.last = at - 1;
-            self.0.insert(at, rest);
-        }
-    }
-
-    /// Merges equal neighbours, from the span before `from` to the one at `to`.
-    fn join(&mut self, from: Offset, to: Offset) {
-        let begin = self.0.range(..from).next_back().map_or(from, |(first, _)| *first);
-        let firsts: Vec<Offset> = self.0.range(begin..=to).map(|(first, _)| *first).collect();
-        let mut firsts = firsts.into_iter();
-        let Some(mut current) = firsts.next() else { return };
-        for next in firsts {
-            let are_alike = self.0[&current].is_like(&self.0[&next]);
-            match self.0.remove(&next) {
-                Some(joined) if are_alike => {
-                    if let Some(span) = self.0.get_mut(&current) {
-                        span.last = joined.last;
-                    }
-                }
-                Some(other) => {
-                    self.0.insert(next, other);
-                    current = next;
-                }
-                None => {}
+    /// Removes the offsets `from..=to`.
+    pub fn clear(&mut self, mut from: Offset, to: Offset) {
+        while from <= to
+            && let Some((first, _)) = self.at(from)
+            && let Some(span) = self.remove(first)
+        {
+            if first < from {
+                self.insert(first, Span { last: from - 1, ..span.clone() });
+            }
+            from = span.last + 1;
+            if span.last > to {
+                self.insert(to + 1, span);
             }
         }
+    }
+
+    fn insert(&mut self, first: Offset, span: Span) {
+        let (kind, deadline) = span.status.index_key();
+        self.counts[kind as usize] += span.last - first + 1;
+        self.index.insert((kind, deadline, first));
+        self.by_first.insert(first, span);
+    }
+
+    fn remove(&mut self, first: Offset) -> Option<Span> {
+        let span = self.by_first.remove(&first)?;
+        let (kind, deadline) = span.status.index_key();
+        self.counts[kind as usize] -= span.last - first + 1;
+        self.index.remove(&(kind, deadline, first));
+        Some(span)
     }
 }
 
 impl Span {
+    /// Available records up to `last` that were never delivered.
+    pub fn undelivered(last: Offset) -> Span {
+        Span { last, status: Status::Available, deliveries: 0, together: 1 }
+    }
+
     fn is_like(&self, other: &Span) -> bool {
-        (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
+        self.status.is_finished() && other.status.is_finished()
+            || (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
+    }
+
+    /// The order in which a ShareUpdate record overrides stored states. Merged finished spans take the higher one, so
+    /// that they override every earlier state of their records.
+    fn precedence(&self) -> (i16, bool) {
+        (self.deliveries, self.status == Status::Archived)
+    }
+}
+
+impl Status {
+    pub fn is_finished(&self) -> bool {
+        matches!(self, Status::Acknowledged | Status::Archived)
+    }
+
+    pub fn is_waiting(&self) -> bool {
+        matches!(self, Status::Backoff(_) | Status::Delayed(_) | Status::Blocked)
+    }
+
+    pub fn is_held_by(&self, by: &str) -> bool {
+        matches!(self, Status::Acquired { member, .. } if *member == *by)
+    }
+
+    /// When the lock or the backoff ends.
+    pub fn deadline(&self) -> Option<MonotonicTime> {
+        match self {
+            Status::Acquired { until, .. } | Status::Backoff(until) => Some(*until),
+            _ => None,
+        }
+    }
+
+    fn index_key(&self) -> (Kind, i64) {
+        let nanos =
+            |time: &MonotonicTime| time.since(MonotonicTime::default()).as_nanos().try_into().unwrap_or(i64::MAX);
+        match self {
+            Status::Available => (Kind::Available, 0),
+            Status::Acquired { until, .. } => (Kind::Acquired, nanos(until)),
+            Status::Backoff(until) => (Kind::Backoff, nanos(until)),
+            Status::Delayed(due) => (Kind::Delayed, due.0),
+            Status::Blocked => (Kind::Blocked, 0),
+            Status::Archiving { .. } => (Kind::Archiving, 0),
+            Status::Acknowledged | Status::Archived => (Kind::Finished, 0),
+        }
     }
 }

@@ -2,9 +2,9 @@ use raftsman_types::Offset;
 
 /// Kafka's codes for delivery states, in requests and records.
 pub(crate) const AVAILABLE: i8 = 0;
-pub(crate) const ACKNOWLEDGED: i8 = 2;
+pub const ACKNOWLEDGED: i8 = 2;
 pub(crate) const ARCHIVING: i8 = 3;
-pub(crate) const ARCHIVED: i8 = 4;
+pub const ARCHIVED: i8 = 4;
 
 /// A range of records with the same delivery state and count, as the share coordinator stores it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,8 +2,11 @@ use std::sync::Arc;
 
 use raftsman_types::{ErrorCode, WallTime};
 
-use super::merge::{finished_count, merge};
-use super::{Action, Change, Record, Reply, Request, State, Stored, Value};
+use super::merge::{finished_count, merge, since_snapshot, updated};
+use super::{Action, Change, Key, Record, Reply, Request, State, Stored, Update, Value};
+
+/// A state with fewer batches is always written as a snapshot, because an update would save little.
+const MIN_BATCHES_FOR_UPDATE: usize = 8;
 
 /// Returns the records to write for a request, and the response.
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
@@ -18,8 +21,8 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
             None => return (Vec::new(), Ok(None)),
         },
         Action::Delete => {
-            let gone = stored.map(|_| Record { key: request.key.clone(), value: Value::Tombstone });
-            return (gone.into_iter().collect(), Ok(None));
+            let gone = stored.map(|_| replace(state, &request.key, Value::Tombstone));
+            return (gone.unwrap_or_default(), Ok(None));
         }
     };
     let mut next = match next {
@@ -32,11 +35,50 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
     {
         return (Vec::new(), Ok(Some(Arc::clone(stored))));
     }
+    if let (Some(stored), Action::Write(change)) = (stored, &request.action)
+        && let Some((update, next)) = as_update(stored, change, &next)
+    {
+        return (vec![Record { key: request.key.clone(), value: Value::Update(update) }], Ok(Some(Arc::new(next))));
+    }
+    next.updates = None;
     next.snapshot_epoch = stored.map_or(0, |stored| stored.snapshot_epoch.wrapping_add(1));
     next.created_ms = stored.map_or(now.0, |stored| stored.created_ms);
     next.written_ms = now.0;
     let next = Arc::new(next);
-    (vec![Record { key: request.key.clone(), value: Value::Snapshot(Arc::clone(&next)) }], Ok(Some(next)))
+    (replace(state, &request.key, Value::Snapshot(Arc::clone(&next))), Ok(Some(next)))
+}
+
+/// Returns the records that replace a state with a snapshot or a tombstone.
+///
+/// Updates have a record key of their own, so compaction would keep the last one forever, and Kafka and older releases
+/// would restore a deleted state from it. An empty update overwrites it, because Kafka has no tombstones for updates.
+pub(super) fn replace(state: &State, key: &Key, value: Value) -> Vec<Record> {
+    let empty = state.get(key).filter(|stored| stored.updates.is_some()).map(|stored| {
+        let snapshot_epoch = stored.snapshot_epoch;
+        Value::Update(Update { snapshot_epoch, leader_epoch: -1, start: -1, finished_count: -1, batches: Vec::new() })
+    });
+    // The last update is needed until the snapshot is in the log, and nothing may follow a tombstone.
+    let values = if value == Value::Tombstone { [empty, Some(value)] } else { [Some(value), empty] };
+    values.into_iter().flatten().map(|value| Record { key: key.clone(), value }).collect()
+}
+
+/// Returns the update that turns `before` into `next`, and the state after its replay. `None` if a snapshot is needed.
+fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update, Stored)> {
+    if next.batches.len() < MIN_BATCHES_FOR_UPDATE || change.replaces_all() || next.state_epoch != before.state_epoch {
+        return None;
+    }
+    let batches = since_snapshot(before, &change.batches, next.start);
+    // A snapshot is due when the updates add up to its size. Compaction removes earlier updates, so their sum is
+    // estimated as if each had grown by as many batches as this one.
+    let update_count = batches.len().div_ceil(change.batches.len().max(1));
+    if batches.len() * (update_count + 1) / 2 >= next.batches.len() {
+        return None;
+    }
+    let Stored { snapshot_epoch, leader_epoch, start, finished_count, .. } = *next;
+    let update = Update { snapshot_epoch, leader_epoch, start, finished_count, batches };
+    // Replay follows Kafka's precedence, by which an update cannot lower a delivery count.
+    let replayed = updated(before, &update);
+    (replayed.batches == next.batches).then_some((update, replayed))
 }
 
 fn decide_initialize(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64) -> Result<Stored, ErrorCode> {
@@ -78,6 +120,7 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored,
         start,
         finished_count: finished_count(&batches),
         batches,
-        ..(**before).clone()
+        updates: before.updates.clone(),
+        ..**before
     })
 }

@@ -13,58 +13,90 @@ pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset)
 /// delivery count takes precedence, and then the higher state code.
 pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
     let start = if update.start < 0 { before.start } else { update.start };
-    let batches = merge_by(&before.batches, &update.batches, start.max(0), |batch| (batch.deliveries, batch.state));
+    let batches = merge_by(&before.batches, &update.batches, start.max(0), precedence);
     Stored {
         leader_epoch: before.leader_epoch.max(update.leader_epoch),
         start,
         finished_count: if start == NOT_BEGUN { -1 } else { finished_count(&batches) },
         batches,
+        updates: Some(since_snapshot(before, &update.batches, start)),
         ..*before
     }
 }
 
-fn merge_by<K: Ord>(
-    known: &[StateBatch],
+/// Adds `written` to the batches that have changed since the snapshot.
+pub(super) fn since_snapshot(before: &Stored, written: &[StateBatch], start: Offset) -> Vec<StateBatch> {
+    merge_by(before.updates.as_deref().unwrap_or_default(), written, start.max(0), precedence)
+}
+
+/// Of two states of a record, the one with the higher rank is kept.
+type Rank = (i8, i16, i8);
+
+/// Merges in one pass over `known`, which must be sorted.
+fn merge_by(
+    mut known: &[StateBatch],
     written: &[StateBatch],
     start: Offset,
-    rank: impl Fn(&StateBatch) -> K,
+    rank: fn(&StateBatch) -> Rank,
 ) -> Vec<StateBatch> {
     let mut written = written.to_vec();
     written.sort_by_key(|batch| batch.first);
-    let ends = known.iter().chain(&written).flat_map(|batch| [batch.first, batch.last.saturating_add(1)]);
-    let mut edges: Vec<Offset> = ends.chain([start]).filter(|edge| *edge >= start).collect();
-    edges.sort_unstable();
-    edges.dedup();
-    let mut merged: Vec<StateBatch> = Vec::with_capacity(edges.len());
-    for (first, next) in edges.iter().zip(edges.iter().skip(1)) {
-        let both = [at(known, *first), at(&written, *first)];
-        let Some(furthest) = both.into_iter().flatten().max_by_key(|batch| rank(batch)) else { continue };
-        let batch = StateBatch { first: *first, last: next - 1, ..*furthest };
-        match merged.last_mut() {
-            Some(last)
-                if last.last + 1 == batch.first && (last.state, last.deliveries) == (batch.state, batch.deliveries) =>
-            {
-                last.last = batch.last;
+    let mut merged = Merged { batches: Vec::with_capacity(known.len() + written.len()), next: start };
+    for new in &written {
+        while let Some((old, rest)) = known.split_first().filter(|(old, _)| old.first <= new.last) {
+            merged.append(old, new.first.saturating_sub(1));
+            if old.last >= new.first {
+                merged.append(new, old.first.saturating_sub(1));
+                merged.append(if rank(old) > rank(new) { old } else { new }, old.last.min(new.last));
             }
-            _ => merged.push(batch),
+            if old.last > new.last {
+                break;
+            }
+            known = rest;
         }
+        merged.append(new, new.last);
     }
-    merged
+    known.iter().for_each(|old| merged.append(old, old.last));
+    merged.batches
 }
 
-/// The batch that contains the offset. `batches` must be sorted.
-fn at(batches: &[StateBatch], offset: Offset) -> Option<&StateBatch> {
-    let next = batches.partition_point(|batch| batch.last < offset);
-    batches.get(next).filter(|batch| batch.first <= offset)
+struct Merged {
+    batches: Vec<StateBatch>,
+    /// The first offset that may still be appended.
+    next: Offset,
+}
+
+impl Merged {
+    /// Appends the part of a batch that lies in `next..=to`.
+    fn append(&mut self, batch: &StateBatch, to: Offset) {
+        let first = batch.first.max(self.next);
+        let last = batch.last.min(to).min(Offset::MAX - 1);
+        if first > last {
+            return;
+        }
+        self.next = last + 1;
+        match self.batches.last_mut() {
+            Some(previous) if previous.last + 1 == first && precedence(previous) == precedence(batch) => {
+                previous.last = last
+            }
+            _ => self.batches.push(StateBatch { first, last, ..*batch }),
+        }
+    }
+}
+
+/// Ranks a batch as Kafka does.
+fn precedence(batch: &StateBatch) -> Rank {
+    (0, batch.deliveries, batch.state)
 }
 
 /// Ranks a batch by delivery progress. A record's rank never decreases.
-fn progress(batch: &StateBatch) -> (i8, i16) {
-    match batch.state {
-        ACKNOWLEDGED | ARCHIVED => (2, 0),
-        ARCHIVING => (1, 0),
-        _ => (0, batch.deliveries),
-    }
+fn progress(batch: &StateBatch) -> Rank {
+    let stage = match batch.state {
+        ACKNOWLEDGED | ARCHIVED => 2,
+        ARCHIVING => 1,
+        _ => 0,
+    };
+    (stage, batch.deliveries, batch.state)
 }
 
 /// Counts the acknowledged and archived records in `batches`.

@@ -7,16 +7,16 @@
 //! partition's leader, and that of the state, which grows when an administrator sets another
 //! offset.
 //!
-//! Each write is a whole snapshot in Kafka's format, so that compaction keeps the log short. Kafka
-//! also writes updates between its snapshots. They are replayed, and [`Action::Rewrite`] makes them
-//! obsolete.
+//! Records have Kafka's format. A small state is written as a snapshot each time. A large state gets updates between
+//! its snapshots. Each update has all changes since the snapshot, because compaction keeps only the last one. Kafka's
+//! own updates are incremental. They are replayed too, and [`Action::Rewrite`] makes them obsolete.
 
 mod batch;
 mod decide;
 mod merge;
 mod record;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,8 +28,8 @@ use raftsman_types::{ErrorCode, Offset, TopicId, Uuid};
 use rand::Rng;
 
 use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
-pub use batch::StateBatch;
-pub(crate) use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
+pub use batch::{ACKNOWLEDGED, ARCHIVED, StateBatch};
+pub(crate) use batch::{ARCHIVING, AVAILABLE};
 pub use record::{Record, Update, Value};
 
 /// How long to wait after loading before removing the state of deleted topics. The delay lets this broker's metadata
@@ -49,7 +49,7 @@ pub struct Key {
 /// The persisted delivery state of a share partition, as in Kafka's ShareSnapshot record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
-    /// Counts the writes of this state.
+    /// Counts the snapshots of this state.
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: i32,
@@ -60,6 +60,8 @@ pub struct Stored {
     pub created_ms: i64,
     pub written_ms: i64,
     pub batches: Vec<StateBatch>,
+    /// The batches of the updates since the snapshot, which `batches` includes. `None` if there was no update.
+    pub updates: Option<Vec<StateBatch>>,
 }
 
 /// The state before the first write.
@@ -74,6 +76,7 @@ impl Default for Stored {
             created_ms: 0,
             written_ms: 0,
             batches: Vec::new(),
+            updates: None,
         }
     }
 }
@@ -160,9 +163,12 @@ impl Machine for ShareState {
         match &record.value {
             Value::Snapshot(stored) => drop(state.insert(record.key.clone(), Arc::clone(stored))),
             Value::Update(update) => {
-                // In a log that Kafka has pruned, an update may come before the first snapshot.
-                let stored = state.entry(record.key.clone()).or_default();
-                *stored = Arc::new(merge::updated(stored, update));
+                // Compaction and pruning may leave an update without its snapshot. The state was then deleted, or a
+                // newer snapshot follows.
+                let stored = state.get_mut(&record.key);
+                if let Some(stored) = stored.filter(|stored| update.snapshot_epoch >= stored.snapshot_epoch) {
+                    *stored = Arc::new(merge::updated(stored, update));
+                }
             }
             Value::Tombstone => drop(state.remove(&record.key)),
         }
@@ -215,5 +221,6 @@ fn keys_of(state: &State, topic: Uuid) -> impl Iterator<Item = &Key> {
 }
 
 fn forget<'a>(ctx: &mut EventContext<'_>, keys: impl Iterator<Item = &'a Key>) {
-    ctx.write(keys.map(|key| Record { key: key.clone(), value: Value::Tombstone }).collect());
+    let state = ctx.state;
+    ctx.write(keys.flat_map(|key| decide::replace(state, key, Value::Tombstone)).collect());
 }

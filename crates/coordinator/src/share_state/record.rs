@@ -28,18 +28,22 @@ pub struct Record {
 pub enum Value {
     /// A partition's whole state.
     Snapshot(Arc<Stored>),
-    /// An incremental change. Only Kafka writes updates.
+    /// A change to the last snapshot.
     Update(Update),
     Tombstone,
 }
 
-/// The changes to a share partition's state since its previous record.
+/// The changes to a share partition's state since its snapshot or, if Kafka wrote them, since its previous record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Update {
+    /// The epoch of the snapshot that this update applies to.
+    pub snapshot_epoch: i32,
     /// The new leader epoch, or -1 if unchanged.
     pub leader_epoch: i32,
     /// The new start offset, or -1 if unchanged.
     pub start: Offset,
+    /// See [`Stored::finished_count`]. Only Kafka reads this field.
+    pub finished_count: i32,
     pub batches: Vec<StateBatch>,
 }
 
@@ -106,21 +110,29 @@ fn snapshot(value: ShareSnapshotValue) -> Stored {
         created_ms: value.create_timestamp,
         written_ms: value.write_timestamp,
         batches: value.state_batches.into_iter().map(batch).collect(),
+        updates: None,
     }
 }
 
 fn update_value(update: &Update) -> ShareUpdateValue {
     ShareUpdateValue {
+        snapshot_epoch: update.snapshot_epoch,
         leader_epoch: update.leader_epoch,
         start_offset: update.start,
         state_batches: update.batches.iter().map(batch_value).collect(),
-        ..ShareUpdateValue::default()
+        delivery_complete_count: update.finished_count,
     }
 }
 
 fn update(value: ShareUpdateValue) -> Update {
     let batches = value.state_batches.into_iter().map(batch).collect();
-    Update { leader_epoch: value.leader_epoch, start: value.start_offset, batches }
+    Update {
+        snapshot_epoch: value.snapshot_epoch,
+        leader_epoch: value.leader_epoch,
+        start: value.start_offset,
+        finished_count: value.delivery_complete_count,
+        batches,
+    }
 }
 
 fn batch_value(batch: &StateBatch) -> BatchValue {

@@ -28,6 +28,30 @@ fn ask(state: &mut State, action: Action) -> Reply {
     reply
 }
 
+/// Decides a request that must succeed. Replays and returns its records.
+pub(crate) fn write(state: &mut State, action: Action) -> Vec<Record> {
+    let (records, reply) = decide(state, WallTime(5), &Request { key: key(), action });
+    records.iter().for_each(|record| ShareState::replay(state, record));
+    assert_eq!(reply.unwrap().as_ref(), state.get(&key()));
+    records
+}
+
+#[test]
+fn an_update_outlives_neither_a_reset_nor_a_deletion() {
+    for action in [Action::Initialize { state_epoch: 1, start: 0 }, Action::Delete] {
+        let mut state = State::new();
+        write(&mut state, Action::Read { leader_epoch: 1 });
+        write(&mut state, change(0, 1, 0, (1..20).map(|n| batch(2 * n, 2 * n, FINISHED, 1)).collect()));
+        let update = write(&mut state, change(0, 1, 0, vec![batch(50, 50, FINISHED, 1)])).remove(0);
+        assert!(matches!(&update.value, Value::Update(update) if update.batches.len() == 1));
+        let is_empty = |record: &Record| matches!(&record.value, Value::Update(update) if update.batches.is_empty());
+        assert!(write(&mut state, action).iter().any(is_empty), "older releases replay every update");
+        let expected = state.clone();
+        ShareState::replay(&mut state, &update);
+        assert_eq!(state, expected);
+    }
+}
+
 fn change(state_epoch: i32, leader_epoch: i32, start: Offset, batches: Vec<StateBatch>) -> Action {
     Action::Write(Change { state_epoch, leader_epoch, start, finished_count: 0, batches })
 }
@@ -79,7 +103,7 @@ fn a_group_begins_anew_if_the_log_lacks_records_that_it_knew() {
     ask(&mut state, Action::Read { leader_epoch: 1 }).unwrap();
     ask(&mut state, change(0, 1, 10, vec![batch(11, 11, FINISHED, 1), batch(15, 20, FINISHED, 1)])).unwrap();
     let stored = ask(&mut state, Action::Read { leader_epoch: 2 }).unwrap().unwrap();
-    let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 100, keeps_dead_letters: false };
+    let limits = Limits::DEFAULT;
     assert!(KeptPartition::load(&stored, 2, (0, 21), &limits).unwrap().1.is_none(), "all are there");
     for (leader_epoch, latest, start, left) in [
         (2, 17, 10, vec![batch(11, 11, FINISHED, 1), batch(15, 16, FINISHED, 1)]),
@@ -173,8 +197,9 @@ fn a_rewrite_changes_only_the_snapshot_epoch() {
     let mut state = State::new();
     assert_eq!(ask(&mut state, Action::Rewrite), Ok(None));
     assert!(state.is_empty());
+    ask(&mut state, Action::Read { leader_epoch: 1 }).unwrap();
     replay_update(&mut state, 1, 5, &[batch(7, 8, FINISHED, 1)]);
-    let expected = Stored { snapshot_epoch: 1, written_ms: 5, ..(*state[&key()]).clone() };
+    let expected = Stored { snapshot_epoch: 1, updates: None, ..(*state[&key()]).clone() };
     ask(&mut state, Action::Rewrite).unwrap();
     assert_eq!((&*state[&key()], expected.start), (&expected, 5));
 }

@@ -6,8 +6,10 @@
 mod balancer;
 mod broker_layers;
 mod cordoned;
+mod delivery_delay;
 mod layers;
 mod retention_units;
+mod share_groups;
 mod throttle;
 mod typed;
 

@@ -33,6 +33,9 @@ settings! {
     SHARE_DELIVERY_COUNT_LIMIT: i32 = "share.delivery.count.limit", int(2), "5", Running, Live,
         &[same(node::GROUP_SHARE_DELIVERY_COUNT_LIMIT)];
         "Maximum delivery attempts per record in the share group."
+    SHARE_DELIVERY_ORDER: String = "share.delivery.order", one_of(&["none", "key"]), "none", Running, Live WhereSet;
+        "With key, a record is delivered only after all earlier records of its key and partition are finished. Records \
+         without a key never wait."
     SHARE_HEARTBEAT_INTERVAL_MS: i32 = "share.heartbeat.interval.ms", int(1), "5000", Running, Live,
         &[same(node::GROUP_SHARE_HEARTBEAT_INTERVAL_MS)];
         "Maximum heartbeat interval for members of the share group."
@@ -42,11 +45,19 @@ settings! {
     SHARE_PARTITION_MAX_RECORD_LOCKS: i32 = "share.partition.max.record.locks", int(100), "2000", Running, Live,
         &[same(node::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS)];
         "Maximum records per partition that members of the share group can have acquired at a time."
+    SHARE_PARTITION_MAX_WAITING_RECORDS: i32 = "share.partition.max.waiting.records",
+        int_to(1, 20_000), "10000", Running, Live WhereSet;
+        "Number of records per partition that may wait for a retry, their due time or their key before the share group \
+         stops reading ahead."
     SHARE_RECORD_LOCK_DURATION_MS: i32 = "share.record.lock.duration.ms", int(1000), "30000", Running, Live,
         &[same(node::GROUP_SHARE_RECORD_LOCK_DURATION_MS)];
         "Duration of the acquisition lock on a record in the share group."
     SHARE_RENEW_ACKNOWLEDGE_ENABLE: bool = "share.renew.acknowledge.enable", BOOLEAN, "true", Running, Live;
         "Whether members of the share group may renew acquisition locks."
+    SHARE_RETRY_BACKOFF_MAX_MS: i32 = "share.retry.backoff.max.ms", int(0), "300000", Running, Live WhereSet;
+        "Limit for the doubling of share.retry.backoff.ms."
+    SHARE_RETRY_BACKOFF_MS: i32 = "share.retry.backoff.ms", int(0), "0", Running, Live WhereSet;
+        "Wait before the second delivery of a record. It doubles with each attempt, plus up to 20% jitter."
     SHARE_SESSION_TIMEOUT_MS: i32 = "share.session.timeout.ms", int(1), "45000", Running, Live,
         &[same(node::GROUP_SHARE_SESSION_TIMEOUT_MS)];
         "Time without a heartbeat after which a member of the share group is removed."

@@ -16,13 +16,15 @@ use raftsman_protocol::{Records, Str};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::acknowledging::{PartitionAcknowledgements, apply_acknowledgements, batch, check_renewals};
+use super::acknowledging::{
+    AppliedAcknowledgements, PartitionAcknowledgements, apply_acknowledgements, batch, check_renewals,
+};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context, HandlerResponse};
-use crate::share::{AcquiredBatches, FINAL, FIRST, SessionPartitions, ShareGroupSettings};
+use crate::share::{AcquiredBatches, FINAL, FIRST, PartitionFetch, SessionPartitions, ShareGroupSettings};
 
 /// The `share_acquire_mode` value that makes `max_records` a strict limit (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -88,6 +90,8 @@ async fn fetch(
         ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, settings.limits)?;
     let (named, mut results) = named_partitions(ctx, request);
     let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
+    // With order by key, the successors of acknowledged records are available only once the changes are stored.
+    let stored = if settings.is_ordered { Some(await_stored(&applied).await) } else { None };
     if epoch == FINAL {
         ctx.state.share.end(group, member);
     } else {
@@ -119,13 +123,16 @@ async fn fetch(
             }
         }
     }
-    let outcomes = join_all(applied.iter().map(|applied| applied.stored())).await;
-    let mut acknowledged: BTreeMap<TopicIdPartition, ErrorCode> = BTreeMap::new();
-    for (applied, outcome) in applied.iter().zip(outcomes) {
-        acknowledged
-            .insert(TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition }, outcome);
-    }
+    let acknowledged = if let Some(stored) = stored { stored } else { await_stored(&applied).await };
     Ok(build_response(ctx, &settings, results, &acknowledged))
+}
+
+async fn await_stored(applied: &[AppliedAcknowledgements]) -> BTreeMap<TopicIdPartition, ErrorCode> {
+    let outcomes = join_all(applied.iter().map(|applied| applied.stored())).await;
+    let partitions = applied
+        .iter()
+        .map(|applied| TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition });
+    partitions.zip(outcomes).collect()
 }
 
 fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
@@ -239,7 +246,7 @@ impl Fetch<'_> {
         {
             // Requeue the partition first, so that the next request reads it if this request is cancelled.
             self.partitions.look_again(at, Some(Duration::ZERO));
-            match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes == 0).await {
+            match self.read_one(at, space, max_bytes.saturating_sub(bytes), bytes).await {
                 Ok((batches, look_again)) => {
                     self.partitions.look_again(at, look_again);
                     is_full = batches.is_response_full;
@@ -266,7 +273,7 @@ impl Fetch<'_> {
         at: TopicIdPartition,
         max_records: i64,
         max_bytes: usize,
-        at_least_one: bool,
+        response_bytes: usize,
     ) -> Result<(AcquiredBatches, Option<Duration>), ErrorCode> {
         if let Some(error) = self.failed.remove(&at) {
             return Err(error);
@@ -281,7 +288,11 @@ impl Fetch<'_> {
             batch_size: i64::from(self.request.batch_size.max(1)),
         };
         let driver = self.ctx.state.share.partition(self.group, at, self.settings).await?;
-        driver.fetch(self.settings, acquire, (max_bytes, at_least_one), news, self.memory).await
+        let rules = ShareGroupSettings::rules(&self.ctx.state.metadata.load(), self.group, at.topic_id);
+        let quotas = &self.ctx.quotas;
+        let fetch =
+            PartitionFetch { settings: self.settings, rules, request: acquire, max_bytes, response_bytes, quotas };
+        driver.fetch(&fetch, news, self.memory).await
     }
 }
 

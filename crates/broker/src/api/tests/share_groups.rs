@@ -4,8 +4,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Wake, Waker};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use raftsman_coordinator::share_partition::WaitingSummary;
+use raftsman_coordinator::share_state::{Action, Key, Request};
 use raftsman_metadata::{ConfigResource, QuotaKind, features};
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
@@ -18,7 +20,7 @@ use raftsman_protocol::messages::share_fetch::{
     self, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest, ShareFetchResponse,
 };
 use raftsman_protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
-use raftsman_records::Compression;
+use raftsman_records::{Compression, RecordBatch};
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::quotas::EACH_CLIENT;
@@ -163,7 +165,13 @@ async fn members_acquire_different_records_and_acknowledgements_are_durable() {
     assert_eq!(acknowledge(&sole, "m2", 1, 1, &[ACCEPT]).await, ErrorCode::None);
 
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None }];
-    let described = sole.broker.ask(&DescribeShareGroupOffsetsRequest { groups }, 1).await.unwrap().groups.remove(0);
+    let described = sole
+        .broker
+        .ask(&DescribeShareGroupOffsetsRequest { groups, only_waiting: false }, 1)
+        .await
+        .unwrap()
+        .groups
+        .remove(0);
     let partition = &described.topics[0].partitions[0];
     assert_eq!((partition.start_offset, partition.lag, partition.error_code), (3, 0, 0), "{described:?}");
 }
@@ -265,4 +273,67 @@ async fn a_waiting_member_is_only_woken_for_records_that_it_can_get() {
     assert_eq!(acquired(same.await.unwrap()), [(1, 1, 2)]);
     sole.produce(batch(Compression::None, &["d"]), 9).await;
     assert_eq!(acquired(other.await.unwrap()), [(3, 3, 1)]);
+}
+
+fn waiting(sole: &SoleBroker) -> Option<WaitingSummary> {
+    sole.broker.state.share.waiting(&GROUP.into(), AT)
+}
+
+async fn leader_with(setting: &str, value: &str) -> SoleBroker {
+    let mut sole = leader().await;
+    sole.set_of(ConfigResource::group(GROUP), &[(setting, value)]);
+    sole
+}
+
+#[tokio::test]
+async fn a_waiting_member_gets_only_the_record_whose_key_or_backoff_has_ended() {
+    for (setting, value, kind, expected) in
+        [("share.delivery.order", "key", ACCEPT, (1, 1, 1)), ("share.retry.backoff.ms", "20", RELEASE, (0, 0, 2))]
+    {
+        let sole = leader_with(setting, value).await;
+        while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
+        assert_eq!(acquired(fetch(&sole, "m2", 0).await), []);
+        let request = ShareFetchRequest { max_wait_ms: 60_000, ..fetch_request(GROUP, "m2", 1, AT.topic_id.0) };
+        let mut next = pin!(sole.broker.ask(&request, 2));
+        let wake_ups = Arc::new(WakeUps::default());
+        assert!(next.as_mut().poll(&mut Context::from_waker(&Waker::from(Arc::clone(&wake_ups)))).is_pending());
+        assert_eq!(acknowledge(&sole, "m1", 1, 0, &[kind]).await, ErrorCode::None);
+        assert!(wake_ups.0.load(Ordering::Relaxed) > 0, "{setting}");
+        let response = next.await.unwrap();
+        let sent = response.responses[0].partitions[0].records.clone().unwrap();
+        assert_eq!(RecordBatch::parse(sent.into_contiguous()).unwrap().header().record_count, 1);
+        assert_eq!(acquired(response), [expected]);
+    }
+}
+
+#[tokio::test]
+async fn a_backoff_follows_a_lost_connection_and_outlasts_the_idle_sweep_but_not_a_reset() {
+    let mut sole = leader_with("share.retry.backoff.ms", "600000").await;
+    while acquired(fetch(&sole, "m1", 0).await).is_empty() {}
+    assert_eq!(acknowledge(&sole, "m1", -1, 0, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 2, 2)], "an orderly close has no backoff");
+    sole.broker.reconnect(Instant::now());
+    let share = &sole.broker.state.share;
+    share.check(Instant::now() + Duration::from_secs(3_600)).await;
+    assert_eq!(waiting(&sole).unwrap().backoff, 2);
+
+    let key = Key { group: GROUP.into(), topic: AT.topic_id.0, partition: 0 };
+    let reset = Request { key, action: Action::Initialize { state_epoch: 1, start: 2 } };
+    sole.broker.state.share_states.ask(&reset, Duration::from_secs(60)).await.unwrap();
+    share.check(Instant::now()).await;
+    assert_eq!(waiting(&sole), None);
+    assert_eq!(acquired(fetch(&sole, "m3", 0).await), [(2, 2, 1)]);
+}
+
+#[tokio::test]
+async fn delayed_records_wait_until_the_delay_is_removed() {
+    let mut sole = leader().await;
+    sole.set(&[("delivery.delay.ms", "3600000")]);
+    produce_to(&sole, "orders", &[&"decoded on another thread".repeat(20_000)]).await;
+    while waiting(&sole).is_none() {
+        assert_eq!(acquired(fetch(&sole, "m1", 0).await), []);
+    }
+    assert_eq!(waiting(&sole).unwrap().delayed, 4);
+    sole.set(&[("delivery.delay.ms", "-1")]);
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 2, 1)]);
 }

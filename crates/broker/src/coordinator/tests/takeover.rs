@@ -9,12 +9,13 @@ use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, is_readable, pruning};
 
-/// Two states, each of five updates that finish one record.
+/// Two states, each of a snapshot and five updates that finish one record.
 fn kafkas_log() -> Arc<FakeLog> {
     let log = Arc::new(FakeLog::default());
-    for (offset, partition) in (1..=5).flat_map(|offset| [(offset, 0), (offset, 1)]) {
+    for (offset, partition) in (0..=5).flat_map(|offset| [(offset, 0), (offset, 1)]) {
         let batches = vec![StateBatch { first: offset, last: offset, state: 2, deliveries: 1 }];
-        let value = Value::Update(Update { leader_epoch: 0, start: 0, batches });
+        let update = Update { snapshot_epoch: 0, leader_epoch: 0, start: 0, finished_count: -1, batches };
+        let value = if offset == 0 { Value::Snapshot(Arc::default()) } else { Value::Update(update) };
         let record = share_state::Record { key: Key { group: "g".into(), topic: DATA.0, partition }, value };
         log.put(batches::encode(&[record], None, WallTime(0), LIMITS).unwrap().remove(0));
     }
@@ -45,7 +46,7 @@ async fn share_state_that_is_not_compacted_is_pruned_and_loses_nothing() {
     let log = kafkas_log();
     let runtime = lead(&log, "delete").await;
     let obsolete = pruning::round(&runtime, Vec::new()).await;
-    assert_eq!(log.batch_count(), 12, "the snapshots come first");
+    assert_eq!(log.batch_count(), 14, "the snapshots come first");
     assert!(pruning::round(&runtime, obsolete).await.is_empty(), "an idle log is not written again");
     assert_eq!(log.batch_count(), 2);
     runtime.shutdown();

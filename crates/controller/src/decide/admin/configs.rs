@@ -193,7 +193,8 @@ fn plan(
             check_not_mirrored(image, &resource.name)?;
         }
         check_tiering(context, image, &before, &after)?;
-        image.check_topic_settings(&after, &context.settings.file).map_err(|error| invalid(resource, &error))?;
+        let checked = image.check_topic_settings(&resource.name, &after, &context.settings.file);
+        checked.map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Broker {
         // As in Kafka, other broker settings may contradict each other until a topic uses them.
@@ -204,8 +205,13 @@ fn plan(
         let checked = altered.check_retention_defaults(broker, file, |name| before.get(name) != after.get(name));
         checked.map_err(|error| invalid(resource, &error))?;
         check_retention_unit(&altered, broker, file, |name| before.get(name) != after.get(name))?;
+        let mut cleanup = topic::RETENTION_MS.key().synonyms.iter().chain(topic::CLEANUP_POLICY.key().synonyms);
+        if cleanup.any(|default| before.get(default.name) != after.get(default.name)) {
+            altered.check_delivery_delays(file).map_err(|error| invalid(resource, &error))?;
+        }
     }
     if resource.resource_type == ConfigResourceType::Group {
+        image.check_share_group_settings(&after).map_err(|error| invalid(resource, &error))?;
         GroupSettings::check_together(&after, &context.settings.file).map_err(|error| invalid(resource, &error))?;
     }
     check_size(after.iter().map(|(key, value)| (&**key, &**value)))?;

@@ -32,7 +32,7 @@ pub(crate) struct ProducerSetup {
     pub partition: i32,
     pub acks: Acks,
     pub idempotent: bool,
-    /// Whether records have keys, and some are tombstones: the topic is compacted.
+    /// Whether records have keys, and some are tombstones.
     pub keyed: bool,
     pub max_in_flight: usize,
     pub request_timeout: Duration,

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acknowledgement, Limits};
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acknowledgement, DeliveryRules, Limits};
 use raftsman_protocol::Str;
 use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
@@ -28,6 +28,9 @@ pub(crate) struct ShareMemberSetup {
     pub group: Str,
     pub topic: Arc<str>,
     pub limits: Limits,
+    pub rules: DeliveryRules,
+    /// The rules once the faults are over.
+    pub final_rules: DeliveryRules,
     /// The longest time that it takes to process a record.
     pub max_works_ms: u64,
     /// The mean number of steps before it leaves, vanishes or hangs.
@@ -132,6 +135,7 @@ impl ShareMember {
             renews: false,
             max_records: 0,
             limits: self.setup.limits,
+            rules: self.setup.rules,
         }
     }
 
@@ -159,7 +163,8 @@ impl ShareMember {
             let renews =
                 said.iter().flat_map(|(_, batches)| batches).any(|b| b.kinds.contains(&Acknowledgement::Renew));
             let max_records = if context.faults_over { 100 } else { context.env.between(1, 12) as i64 };
-            let request = ShareRequest { added, said, renews, max_records, ..self.request(epoch) };
+            let rules = if context.faults_over { self.setup.final_rules } else { self.setup.rules };
+            let request = ShareRequest { added, said, renews, max_records, rules, ..self.request(epoch) };
             let request = ClientRequest::Share(Box::new(request));
             let asked = self.connections.ask(broker, request, TIMEOUT, context.env);
             if let Some(session) = self.sessions.get_mut(&broker).filter(|_| asked.is_some()) {

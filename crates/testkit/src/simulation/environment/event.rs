@@ -5,7 +5,7 @@ use raftsman_controller::actor::NotDecided;
 use raftsman_controller::decide::{Reply, Request};
 use raftsman_controller::heartbeat::{Heartbeat, HeartbeatReply, ProbeId};
 use raftsman_coordinator::runtime::TransactionalProducer;
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acquired, Limits};
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acquired, DeliveryRules, Limits};
 use raftsman_coordinator::share_state;
 use raftsman_coordinator::transactions::{self, Markers, Partition};
 use raftsman_log::AbortedTransaction;
@@ -97,6 +97,8 @@ pub(crate) enum NodeTimer {
     /// The sync of the controller's log completes.
     RaftSynced,
     Controller,
+    /// The controller's oldest running decision completes.
+    Decided,
     ProbeGivenUp(ProbeId),
     /// The broker processes its queued work.
     Drain,
@@ -145,7 +147,7 @@ pub(crate) enum NodeTimer {
 impl NodeTimer {
     /// Whether the timer belongs to the controller rather than the broker.
     pub fn is_controllers(self) -> bool {
-        matches!(self, NodeTimer::RaftSynced | NodeTimer::Controller | NodeTimer::ProbeGivenUp(_))
+        matches!(self, NodeTimer::RaftSynced | NodeTimer::Controller | NodeTimer::Decided | NodeTimer::ProbeGivenUp(_))
     }
 }
 
@@ -284,6 +286,7 @@ pub(crate) struct ShareRequest {
     pub max_records: i64,
     /// The group's settings.
     pub limits: Limits,
+    pub rules: DeliveryRules,
 }
 
 #[derive(Debug, Clone)]
@@ -292,7 +295,7 @@ pub(crate) struct ShareResponse {
     pub portions: Vec<(TopicIdPartition, Result<SharePortion, ErrorCode>)>,
 }
 
-/// Records that a member of a share group has acquired, in whole batches.
+/// Records that a member of a share group has acquired, in batches.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SharePortion {
     pub records: Vec<Bytes>,

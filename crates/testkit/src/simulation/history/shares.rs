@@ -1,9 +1,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acknowledgement, Acquired};
+use bytes::Bytes;
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, Acknowledgement, Acquired, DeliveryRules};
 use raftsman_protocol::Str;
-use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
+use raftsman_records::Record;
+use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
 
 use crate::simulation::invariants::{Checked, Observer, Violation};
 
@@ -25,8 +27,17 @@ pub(crate) struct ShareLeader {
 pub(crate) enum ShareEvent {
     /// The member holds the records until `until`.
     Acquired { by: ShareLeader, member: Str, records: Vec<Acquired>, now: MonotonicTime, until: MonotonicTime },
-    /// The member's acknowledgements were applied. It holds renewed records until `until`.
-    Message { by: ShareLeader, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
+    /// A record was acquired while a delay or order by key applied.
+    Delivered { by: ShareLeader, record: Record, attempt: i16, rules: DeliveryRules, wall: WallTime },
+    /// The member's acknowledgements were applied. It holds renewed records until `until`, and released records wait
+    /// at least until `retry_at`.
+    Message {
+        by: ShareLeader,
+        member: Str,
+        batches: Vec<AcknowledgedBatch>,
+        until: MonotonicTime,
+        retry_at: MonotonicTime,
+    },
     /// The member was told that its acknowledgements are stored.
     Told { by: ShareLeader, batches: Vec<AcknowledgedBatch> },
     /// All of the member's records were released.
@@ -40,6 +51,10 @@ pub(crate) struct ShareHistory {
     /// For each state machine, the member that holds each record, and until when.
     held: BTreeMap<u64, BTreeMap<Offset, (Str, MonotonicTime)>>,
     records: BTreeMap<(Str, TopicIdPartition), BTreeMap<Offset, RecordStatus>>,
+    /// For each state machine and released record, the earliest time of the next delivery.
+    retries: BTreeMap<(u64, Offset), MonotonicTime>,
+    /// For each key of an ordered group, the last offset that was delivered in each leader epoch.
+    keys: BTreeMap<(Str, TopicIdPartition, Bytes), BTreeMap<LeaderEpoch, Offset>>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -71,7 +86,7 @@ impl ShareHistory {
     /// Records and checks a leader's action.
     ///
     /// # Errors
-    /// The leader delivered a record that another member holds, or that is finished.
+    /// The leader delivered a record that another member holds, or that is finished, early or out of order.
     pub fn happened(&mut self, news: ShareEvent) -> Checked {
         match news {
             ShareEvent::Acquired { by, member, records, now, until } => {
@@ -79,7 +94,16 @@ impl ShareHistory {
                     self.acquired(&by, &member, offset, (now, until))?;
                 }
             }
-            ShareEvent::Message { by, member, batches, until } => {
+            ShareEvent::Delivered { by, record, attempt, rules, wall } => {
+                if attempt == 1 && rules.delay_ms.is_some_and(|delay_ms| wall.0 < record.timestamp + delay_ms) {
+                    let what = format!("{record:?} of {by:?} at {wall:?}");
+                    return Err(Violation::new("a delayed record is never early", what));
+                }
+                if let Some(key) = record.key.filter(|_| rules.is_ordered) {
+                    self.check_order(&by, key, record.offset)?;
+                }
+            }
+            ShareEvent::Message { by, member, batches, until, retry_at } => {
                 let held = self.held.entry(by.number).or_default();
                 let records = self.records.entry((by.group, by.at)).or_default();
                 for (offset, kind) in batches.iter().flat_map(each) {
@@ -88,6 +112,9 @@ impl ShareHistory {
                         let what =
                             format!("{offset} of machine {}: {member} says {kind:?}, {holder:?} has it", by.number);
                         return Err(Violation::new("only the member that has a record says what becomes of it", what));
+                    }
+                    if kind == Acknowledgement::Release {
+                        self.retries.insert((by.number, offset), retry_at);
                     }
                     match kind {
                         Acknowledgement::Renew => drop(held.insert(offset, (member.clone(), until))),
@@ -108,6 +135,21 @@ impl ShareHistory {
         Ok(())
     }
 
+    /// Checks that a key's offsets never decrease, and advance only past finished records. Later leaders are ignored,
+    /// because a replaced leader may deliver records until it learns of them.
+    fn check_order(&mut self, by: &ShareLeader, key: Bytes, offset: Offset) -> Checked {
+        let epochs = self.keys.entry((by.group.clone(), by.at, key)).or_default();
+        let previous = epochs.range(..=by.epoch).map(|(_, offset)| *offset).max();
+        epochs.insert(by.epoch, offset);
+        let Some(previous) = previous.filter(|previous| *previous != offset) else { return Ok(()) };
+        let status = self.records.get(&(by.group.clone(), by.at)).and_then(|records| records.get(&previous));
+        if previous < offset && status.is_some_and(|status| status.is_decided || status.deliveries >= MAX_DELIVERIES) {
+            return Ok(());
+        }
+        let what = format!("{offset} of {by:?} follows {previous}: {status:?}");
+        Err(Violation::new("the records of a key are delivered in order", what))
+    }
+
     fn acquired(
         &mut self,
         by: &ShareLeader,
@@ -115,6 +157,10 @@ impl ShareHistory {
         offset: Offset,
         (now, until): (MonotonicTime, MonotonicTime),
     ) -> Checked {
+        if let Some(retry_at) = self.retries.remove(&(by.number, offset)).filter(|retry_at| *retry_at > now) {
+            let what = format!("{offset} of {by:?}: delivered at {now:?}, due at {retry_at:?}");
+            return Err(Violation::new("a released record waits for its backoff", what));
+        }
         let before = self.held.entry(by.number).or_default().insert(offset, (member.clone(), until));
         if let Some((holder, held_until)) = before.filter(|(_, held_until)| *held_until > now) {
             let what = format!("{offset} of {by:?}: {member} gets it at {now:?}, {holder} has it until {held_until:?}");

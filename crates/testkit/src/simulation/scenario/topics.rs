@@ -15,6 +15,8 @@ pub(crate) struct TopicPlan {
     pub min_insync: i32,
     pub cleanup: Cleanup,
     pub tiering: Tiering,
+    /// Whether its records have keys even if it is not compacted.
+    pub has_keys: bool,
     /// Its other settings.
     pub settings: Vec<(Arc<str>, Arc<str>)>,
 }
@@ -50,6 +52,7 @@ impl TopicPlan {
             min_insync,
             cleanup: Cleanup::All,
             tiering: Tiering::Never,
+            has_keys: false,
             settings,
         }
     }

@@ -224,7 +224,7 @@ impl World {
         let env = &mut self.env;
         let plan = env.choose(topics);
         let topic = plan.map_or_else(|| "t0".into(), |plan| Arc::clone(&plan.name));
-        let keyed = plan.is_some_and(|plan| plan.cleanup == Cleanup::Keys);
+        let keyed = plan.is_some_and(|plan| plan.has_keys || plan.cleanup == Cleanup::Keys);
         let acks = match env.between(0, 8) {
             0 => Acks::None,
             1 => Acks::Leader,

@@ -1,8 +1,11 @@
-use raftsman_broker::sim::{batches, found, is_temporary, with_any};
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits};
+use raftsman_broker::sim::{batches, found, inspect, is_temporary, only_acquired, with_any};
+use raftsman_coordinator::share_partition::{
+    AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits, SharePartition,
+};
 use raftsman_coordinator::share_state::{Action, Key, Reply, Request, Stored};
 use raftsman_protocol::Str;
-use raftsman_replica::{FetchError, FetchRead, Isolation, ReplicaRole};
+use raftsman_records::RecordBatch;
+use raftsman_replica::{Clock, FetchError, FetchRead, Isolation, ReplicaManager, ReplicaRole};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
@@ -128,7 +131,11 @@ impl BrokerProcess {
             listed.map(|listed| listed.offset).map_err(|error| error.error_code())
         };
         let bounds = offset(LATEST).and_then(|latest| Ok((offset(EARLIEST)?, latest)));
-        match bounds.and_then(|bounds| KeptPartition::load(stored, origin.epoch.0, bounds, limits)) {
+        let mut loaded = bounds.and_then(|bounds| KeptPartition::load(stored, origin.epoch.0, bounds, limits));
+        if let Ok((kept, _)) = &mut loaded {
+            kept.machine_mut().restart_backoffs(self.now(), limits, None);
+        }
+        match loaded {
             Err(error) => LeadingStage::Lost(error),
             Ok((kept, None)) => LeadingStage::Leads(kept, None),
             Ok((kept, Some(first))) => {
@@ -182,7 +189,9 @@ impl BrokerProcess {
         let change = kept.machine().changes();
         if noted.is_ok() {
             let until = now + limits.lock;
-            let news = ShareEvent::Message { by: origin, member: member.clone(), batches: batches.to_vec(), until };
+            let retry_at = now + limits.backoff;
+            let news =
+                ShareEvent::Message { by: origin, member: member.clone(), batches: batches.to_vec(), until, retry_at };
             self.shares.news.push(news);
         }
         self.store(number, env);
@@ -192,7 +201,7 @@ impl BrokerProcess {
     pub(super) fn release(&mut self, number: u64, member: &Str, limits: &Limits, env: &mut Environment) {
         let Some(led) = self.shares.led.get_mut(&number) else { return };
         if let LeadingStage::Leads(kept, _) = &mut led.stage {
-            kept.machine_mut().release(member, limits);
+            kept.machine_mut().release(self.setup.clock.monotonic(), member, limits);
             let news = ShareEvent::Released { by: led.origin.clone(), member: member.clone() };
             self.shares.news.push(news);
             self.store(number, env);
@@ -213,6 +222,8 @@ impl BrokerProcess {
 
     fn try_to_acquire(&mut self, number: u64, request: &ShareRequest) -> Result<SharePortion, ErrorCode> {
         let (now, limits) = (self.now(), &request.limits);
+        let wall = self.setup.clock.wall();
+        let rules = request.rules;
         for _ in 0..TRIES {
             let led = self.shares.led.get_mut(&number).ok_or(ErrorCode::NotLeaderOrFollower)?;
             let origin = led.origin.clone();
@@ -221,34 +232,50 @@ impl BrokerProcess {
                 LeadingStage::Lost(error) => return Err(*error),
                 LeadingStage::Reads(_) | LeadingStage::Begins(..) => return Err(ErrorCode::NotLeaderOrFollower),
             };
+            machine.set_rules(rules);
+            machine.set_wall_time(wall);
             machine.expire(now, limits);
-            let Some(from) = machine.next_offset(limits) else { return Ok(SharePortion::default()) };
-            let fetched = match self.replicas.manager().fetch(origin.at, read(from, origin.epoch)) {
-                Ok(fetched) => fetched,
-                Err(FetchError::OffsetOutOfRange { start, .. }) if from < start => {
-                    machine.trim(start);
-                    continue;
-                }
-                Err(error) => return Err(error.error_code()),
-            };
-            let batches = batches(&fetched)?;
-            if batches.is_empty() {
-                return Ok(SharePortion::default());
+            let mut has_read_ahead = false;
+            if let Some((from, count)) = machine.next_to_inspect(limits) {
+                let (batches, found) = read(self.replicas.manager(), &origin, from, machine)?;
+                let inspection = inspect((&batches, &found), from, count as usize, rules, wall);
+                machine.inspect(limits, &inspection.map_err(|_| ErrorCode::CorruptMessage)?);
+                has_read_ahead = !batches.is_empty();
             }
-            let found: Vec<BatchRange> = batches.iter().map(|batch| found(batch, &fetched)).collect();
+            let from = match machine.next_offset(limits) {
+                Some(from) => from,
+                None if has_read_ahead => continue,
+                None => break,
+            };
+            let (batches, found) = read(self.replicas.manager(), &origin, from, machine)?;
+            if batches.is_empty() && from >= machine.start() {
+                break;
+            }
             let wish = AcquireRequest {
                 member: &request.member,
                 max_records: request.max_records,
                 is_strict: true,
                 batch_size: 3,
             };
-            machine.trim(fetched.log_start_offset);
             let acquired = machine.acquire(now, limits, wish, from, &found);
             if !acquired.is_empty() {
                 let (member, until) = (request.member.clone(), now + limits.lock);
-                let news = ShareEvent::Acquired { by: origin, member, records: acquired.clone(), now, until };
-                self.shares.news.push(news);
-                return Ok(SharePortion { records: with_any(batches, &acquired), acquired });
+                let batches = with_any(batches, &acquired);
+                let records = batches.iter().flat_map(RecordBatch::records).flatten();
+                let delivered = records.filter_map(|record| {
+                    let range = acquired.iter().find(|range| (range.first..=range.last).contains(&record.offset))?;
+                    Some(ShareEvent::Delivered { by: origin.clone(), record, attempt: range.deliveries, rules, wall })
+                });
+                self.shares.news.extend(delivered.filter(|_| rules.needs_inspection()));
+                self.shares.news.push(ShareEvent::Acquired {
+                    by: origin,
+                    member,
+                    records: acquired.clone(),
+                    now,
+                    until,
+                });
+                let records = batches.iter().map(|batch| only_acquired(batch, &acquired)).collect();
+                return Ok(SharePortion { records, acquired });
             }
         }
         Ok(SharePortion::default())
@@ -259,14 +286,33 @@ fn key(origin: &ShareLeader) -> Key {
     Key { group: origin.group.clone(), topic: origin.at.topic_id.0, partition: origin.at.partition }
 }
 
-fn read(from: Offset, epoch: LeaderEpoch) -> FetchRead {
-    FetchRead {
+/// Reads batches, and trims the share partition to the log.
+fn read(
+    replicas: &ReplicaManager,
+    origin: &ShareLeader,
+    from: Offset,
+    machine: &mut SharePartition,
+) -> Result<(Vec<RecordBatch>, Vec<BatchRange>), ErrorCode> {
+    let read = FetchRead {
         fetch_offset: from,
-        current_leader_epoch: Some(epoch),
+        current_leader_epoch: Some(origin.epoch),
         last_fetched_epoch: None,
         max_bytes: FETCH_BYTES,
         at_least_one: true,
         isolation: Isolation::ReadUncommitted,
         allows_follower: false,
+    };
+    match replicas.fetch(origin.at, read) {
+        Ok(fetched) => {
+            machine.trim(fetched.log_start_offset);
+            let batches = batches(&fetched)?;
+            let found = batches.iter().map(|batch| found(batch, &fetched)).collect();
+            Ok((batches, found))
+        }
+        Err(FetchError::OffsetOutOfRange { start, .. }) if from < start => {
+            machine.trim(start);
+            Ok(Default::default())
+        }
+        Err(error) => Err(error.error_code()),
     }
 }

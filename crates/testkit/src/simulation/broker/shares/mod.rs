@@ -193,7 +193,10 @@ impl BrokerProcess {
         }
         let mut portions = Vec::new();
         if *epoch == FINAL {
-            self.end_share_session(&Member { group: group.clone(), member: member.clone() }, None, env);
+            for number in self.shares.numbers_of(group) {
+                self.release(number, member, &limits.without_backoff(), env);
+            }
+            self.shares.sessions.remove(&Member { group: group.clone(), member: member.clone() }, None);
         } else if !renews {
             for at in &pending.partitions {
                 let portion = match self.shares.led_now(group, *at).map(|(number, _)| number) {

@@ -1,10 +1,12 @@
-use std::collections::{BTreeMap, BTreeSet};
+mod queues;
+
+use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 
 use super::*;
 
-const LIMITS: Limits = Limits { lock: Duration::from_secs(30), deliveries: 2, records: 100, keeps_dead_letters: false };
+const LIMITS: Limits = Limits { deliveries: 2, records: 100, ..Limits::DEFAULT };
 
 fn at(seconds: u64) -> MonotonicTime {
     MonotonicTime::from_millis(seconds * 1_000)
@@ -150,7 +152,7 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
     while let Some(from) = partition.next_offset(&limits).filter(|from| *from < 18) {
         let acquired = partition.acquire(at(0), &limits, wish, from, &found(&[(10, 11), (12, 17)]));
         sizes.push(acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum::<i64>());
-        partition.release("a", &limits);
+        partition.release(at(1), &"a".into(), &limits);
     }
     // The fourth delivery has half of the records, and the last delivery has one record at a time.
     assert_eq!(sizes, [8, 8, 8, 4, 1, 1, 1, 1, 4, 1, 1, 1, 1]);
@@ -164,7 +166,7 @@ fn dead_letters_are_archived_after_they_are_written() {
     acquire(&mut partition, "a", 50, &[(10, 19)]);
     partition.acknowledge(at(1), &limits, "a", &say(10, 12, Acknowledgement::Reject)).unwrap();
     partition.acknowledge(at(1), &limits, "a", &say(13, 17, Acknowledgement::Accept)).unwrap();
-    partition.release("a", &limits);
+    partition.release(at(1), &"a".into(), &limits);
     acquire(&mut partition, "b", 50, &[(10, 19)]);
     partition.expire(at(40), &limits);
     assert_eq!(
@@ -259,7 +261,7 @@ proptest! {
                 }
                 Step::Wait(seconds) => now += seconds,
                 Step::Leave(member) => {
-                    partition.release(&member.to_string(), &limits);
+                    partition.release(at(now), &member.to_string().into(), &limits);
                     held.retain(|offset, (holder, _, deliveries)| {
                         if *holder == member && *deliveries >= limits.deliveries { finished.insert(*offset); }
                         *holder != member

@@ -1,0 +1,109 @@
+//! The broker's view of waiting records: their memory budget, their summaries, and the checks that no request triggers.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use raftsman_coordinator::share_partition::WaitingSummary;
+use raftsman_protocol::Str;
+use raftsman_types::TopicIdPartition;
+
+use super::{Driver, Inner, ShareService};
+
+/// The budget for the waiting records of all share partitions on a broker. Each takes up to about 500 bytes.
+const MAX_WAITING_PER_BROKER: i64 = 250_000;
+/// A share partition may have this many waiting records even if others have used up the budget.
+const MIN_WAITING_PER_PARTITION: i64 = 100;
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A share partition's part of the broker's budget for waiting records. Dropping it returns that part.
+pub(super) struct WaitingBudget {
+    total: Arc<AtomicI64>,
+    own: i64,
+}
+
+impl WaitingBudget {
+    pub fn new(total: &Arc<AtomicI64>) -> WaitingBudget {
+        WaitingBudget { total: Arc::clone(total), own: 0 }
+    }
+
+    pub fn set_used(&mut self, records: i64) {
+        if records != self.own {
+            self.total.fetch_add(records - self.own, Ordering::Relaxed);
+            self.own = records;
+        }
+    }
+
+    /// How many records of this share partition may wait.
+    pub fn limit(&self) -> i64 {
+        (self.own + MAX_WAITING_PER_BROKER - self.total.load(Ordering::Relaxed)).max(MIN_WAITING_PER_PARTITION)
+    }
+}
+
+impl Drop for WaitingBudget {
+    fn drop(&mut self) {
+        self.set_used(0);
+    }
+}
+
+impl ShareService {
+    /// The waiting records of a share partition, or `None` if this broker has not loaded it as its leader.
+    pub fn waiting(&self, group: &Str, at: TopicIdPartition) -> Option<WaitingSummary> {
+        let driver = Arc::clone(self.0.slots.lock().by_group.get(group)?.get(&at)?.driver.get()?);
+        driver.waiting()
+    }
+
+    /// The waiting records of the loaded share partitions whose records can wait, with their groups.
+    pub fn all_waiting(&self) -> Vec<(Str, TopicIdPartition, WaitingSummary)> {
+        let drivers = self.drivers().into_iter().filter(|driver| driver.may_wait());
+        drivers.filter_map(|driver| Some((driver.key.group.clone(), driver.at, driver.waiting()?))).collect()
+    }
+
+    /// The number of records that were deleted from the log while they were waiting.
+    pub fn removed_waiting_records(&self) -> u64 {
+        self.0.shared.removed.get()
+    }
+
+    /// Drops the waiting records that retention, an offset reset or the group's deletion has made obsolete, and unloads
+    /// idle share partitions. No fetch would do so in a partition that is at its limit or has no members.
+    pub(crate) async fn check(&self, now: Instant) {
+        for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {
+            driver.trim_to_log().await;
+            if !self.0.sessions.has(&driver.key.group) {
+                driver.check_state_epoch().await;
+            }
+        }
+        self.0.slots.lock().sweep(now);
+    }
+
+    fn drivers(&self) -> Vec<Arc<Driver>> {
+        let slots = self.0.slots.lock();
+        slots.by_group.values().flatten().filter_map(|(_, slot)| slot.driver.get().cloned()).collect()
+    }
+}
+
+pub(super) async fn check_periodically(service: Weak<Inner>) {
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(service) = service.upgrade() else { return };
+        ShareService(service).check(Instant::now()).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn partitions_share_the_budget_and_none_is_left_without() {
+        let total = Arc::default();
+        let [mut small, mut large] = [WaitingBudget::new(&total), WaitingBudget::new(&total)];
+        small.set_used(50);
+        large.set_used(MAX_WAITING_PER_BROKER - 700);
+        assert_eq!(small.limit(), 700);
+        large.set_used(MAX_WAITING_PER_BROKER);
+        assert_eq!(small.limit(), MIN_WAITING_PER_PARTITION);
+        drop(large);
+        assert_eq!(small.limit(), MAX_WAITING_PER_BROKER);
+    }
+}

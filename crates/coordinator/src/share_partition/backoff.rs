@@ -1,0 +1,41 @@
+use std::time::Duration;
+
+use raftsman_types::{MonotonicTime, Offset};
+
+use super::{Kind, Limits, SharePartition, Span, Status, given_up};
+
+impl SharePartition {
+    /// Starts the backoff of the loaded records that were delivered before, because deadlines are not stored. If this
+    /// broker still has the `previous` state of the share partition, the records keep their deadlines.
+    pub fn restart_backoffs(&mut self, now: MonotonicTime, limits: &Limits, previous: Option<&SharePartition>) {
+        self.transition(self.start, self.end - 1, &|span| {
+            (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))
+        });
+        let Some(previous) = previous else { return };
+        for (first, known) in previous.spans.of_kind(Kind::Backoff).chain(previous.spans.of_kind(Kind::Available)) {
+            self.transition(first, known.last, &|span| {
+                (span.status.is_waiting() && span.deliveries == known.deliveries).then(|| known.status.clone())
+            });
+        }
+    }
+}
+
+/// The status of records whose delivery attempt has failed.
+pub(super) fn released(now: MonotonicTime, span: &Span, limits: &Limits) -> Status {
+    if span.deliveries >= limits.deliveries { given_up(limits, false) } else { retry(now, span, limits) }
+}
+
+fn retry(now: MonotonicTime, span: &Span, limits: &Limits) -> Status {
+    if limits.backoff.is_zero() {
+        return Status::Available;
+    }
+    let exponential = limits.backoff.saturating_mul(1 << (span.deliveries - 1).clamp(0, 31));
+    let wait = exponential.min(limits.max_backoff).max(limits.backoff);
+    Status::Backoff(now + wait + jitter(wait, now, span.last))
+}
+
+/// Up to 20% of `wait`. A multiplicative hash replaces a random number, so that the state machine is deterministic.
+fn jitter(wait: Duration, now: MonotonicTime, offset: Offset) -> Duration {
+    let hash = now.as_millis().wrapping_add_signed(offset).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    wait / 5 * u32::from(hash.to_be_bytes()[0]) / 255
+}

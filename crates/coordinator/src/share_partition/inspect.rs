@@ -1,0 +1,175 @@
+//! Delayed delivery and order by key. Both depend on the content of records, so the leader reads ahead and *inspects*
+//! each record before members may acquire it. Nothing of this is stored: a new leader inspects the unfinished records
+//! again.
+
+use raftsman_types::{Offset, WallTime};
+
+use super::{KeyQueues, Kind, Limits, SharePartition, Span, Status};
+
+/// While members have records to acquire, the leader reads ahead only in steps of this fraction of the limits.
+/// Otherwise each fetch would decompress a batch to inspect a few records.
+const READ_AHEAD_STEPS: i64 = 8;
+
+/// The settings that hold records back because of their content.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct DeliveryRules {
+    /// The topic's `delivery.delay.ms`.
+    pub delay_ms: Option<i64>,
+    /// Whether the group's `share.delivery.order` is `key`.
+    pub is_ordered: bool,
+}
+
+impl DeliveryRules {
+    pub fn needs_inspection(self) -> bool {
+        self.is_ordered || self.delay_ms.is_some()
+    }
+
+    /// When a record with this timestamp is due, if the topic has a delay.
+    pub fn due(self, timestamp: i64) -> Option<WallTime> {
+        self.delay_ms.map(|delay_ms| WallTime(timestamp.saturating_add(delay_ms)))
+    }
+}
+
+/// What the log contains at the offsets `from..end`. Offsets that `records` omits have nothing to deliver.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Inspection {
+    pub from: Offset,
+    pub end: Offset,
+    pub records: Vec<InspectedRecords>,
+}
+
+/// One record, or a whole batch if it is due and its keys are irrelevant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct InspectedRecords {
+    pub first: Offset,
+    pub last: Offset,
+    /// The largest timestamp.
+    pub timestamp: i64,
+    /// The hash of the key. A collision only delays a record.
+    pub key: Option<u64>,
+}
+
+impl SharePartition {
+    pub fn rules(&self) -> DeliveryRules {
+        self.rules
+    }
+
+    /// Applies the current settings, also to the records that already wait.
+    pub fn set_rules(&mut self, rules: DeliveryRules) {
+        if std::mem::replace(&mut self.rules, rules) != rules {
+            self.restart_inspection();
+        }
+    }
+
+    /// Makes due records available. If the clock has gone back, available records wait again.
+    pub fn set_wall_time(&mut self, wall: WallTime) {
+        self.wall = wall;
+        if self.latest_due > Some(wall) {
+            self.restart_inspection();
+        }
+        while let Some((first, &Span { last, status: Status::Delayed(due), .. })) = self.spans.first_of(Kind::Delayed)
+            && due <= wall
+        {
+            self.latest_due = self.latest_due.max(Some(due));
+            self.transition(first, last, &|_| Some(Status::Available));
+        }
+    }
+
+    /// The offset from which the leader should read for [`inspect`](Self::inspect), and how many offsets.
+    pub fn next_to_inspect(&self, limits: &Limits) -> Option<(Offset, i64)> {
+        if !self.rules.needs_inspection() {
+            return None;
+        }
+        let mut rest = self.spans.overlapping(self.inspected..=Offset::MAX);
+        if let Some((first, span)) = rest.find(|(_, span)| !span.status.is_finished()) {
+            let from = first.max(self.inspected);
+            return self.may_inspect(from, limits).then_some((from, limits.records.min(span.last - from + 1)));
+        }
+        let count = self.capacity(limits).min(limits.waiting - self.waiting_count());
+        let step = limits.records.min(limits.waiting) / READ_AHEAD_STEPS;
+        let is_worthwhile = count >= step || self.spans.count(Kind::Available) == 0;
+        (count > 0 && is_worthwhile).then_some((self.end, count))
+    }
+
+    /// Decides which records are available and which wait, until a limit is reached.
+    pub fn inspect(&mut self, limits: &Limits, inspection: &Inspection) {
+        // The inspection may have restarted during the read.
+        if self.has_unfinished(self.inspected, inspection.from - 1) {
+            return;
+        }
+        self.inspected = self.inspected.max(self.start).max(inspection.from);
+        let mut end = inspection.end;
+        for records in &inspection.records {
+            let first = records.first.max(self.inspected);
+            if !self.may_inspect(first, limits) {
+                end = first;
+                break;
+            }
+            if first <= records.last {
+                self.finish_unseen(self.inspected, first - 1);
+                self.admit(InspectedRecords { first, ..*records });
+            }
+        }
+        self.finish_unseen(self.inspected, end - 1);
+        self.inspected = self.inspected.max(end);
+        self.advance();
+    }
+
+    fn may_inspect(&self, offset: Offset, limits: &Limits) -> bool {
+        match offset < self.end {
+            // The other kinds include records that are not inspected yet, and cannot finish before they are.
+            true => self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked) < limits.waiting,
+            false => self.capacity(limits) > 0,
+        }
+    }
+
+    fn admit(&mut self, InspectedRecords { first, last, timestamp, key }: InspectedRecords) {
+        self.extend_to(last);
+        self.inspected = last + 1;
+        if !self.has_unfinished(first, last) {
+            return;
+        }
+        if let Some(key) = key.filter(|_| self.rules.is_ordered) {
+            self.keys.insert(first, key);
+        }
+        match self.rules.due(timestamp) {
+            // A record that was delivered before has already been due.
+            Some(due) if due > self.wall => self.transition(first, last, &|span| {
+                (span.status == Status::Available && span.deliveries == 0).then_some(Status::Delayed(due))
+            }),
+            due => self.latest_due = self.latest_due.max(due),
+        }
+        self.block_behind_keys(first, last);
+    }
+
+    /// Blocks the available records of a range that have an unfinished predecessor.
+    pub(super) fn block_behind_keys(&mut self, first: Offset, last: Offset) {
+        for offset in self.keys.blocked(first..self.inspected.min(last + 1)) {
+            self.transition(offset, offset, &|span| (span.status == Status::Available).then_some(Status::Blocked));
+        }
+    }
+
+    /// Unblocks the successors of records that are stored as finished. If a successor were delivered any earlier, the
+    /// next leader could deliver its predecessor after it.
+    pub(super) fn free_keys(&mut self, first: Offset, last: Offset) {
+        for head in self.keys.remove(first..last + 1) {
+            self.transition(head, head, &|span| (span.status == Status::Blocked).then_some(Status::Available));
+        }
+    }
+
+    fn restart_inspection(&mut self) {
+        self.inspected = self.start;
+        self.latest_due = None;
+        // An ordered group keeps its queues, because they include finished records that are not stored yet.
+        if !self.rules.is_ordered {
+            self.keys = KeyQueues::default();
+        }
+        self.transition(self.start, self.end - 1, &|span| {
+            matches!(span.status, Status::Delayed(_) | Status::Blocked).then_some(Status::Available)
+        });
+    }
+
+    fn has_unfinished(&self, first: Offset, last: Offset) -> bool {
+        self.spans.overlapping(first..=last).any(|(_, span)| !span.status.is_finished())
+    }
+}

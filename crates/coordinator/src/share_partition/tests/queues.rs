@@ -1,0 +1,318 @@
+//! Retry backoff, delays and order by key, with a leader that stores its state in a share coordinator.
+
+use super::Acknowledgement::{Accept, Reject, Release};
+use super::*;
+use crate::runtime::{Machine, Record as _};
+use crate::share_state::tests::write;
+use crate::share_state::{Action, Record, ShareState, State, Value};
+
+const DELAYED: DeliveryRules = DeliveryRules { delay_ms: Some(0), is_ordered: false };
+const ORDERED: DeliveryRules = DeliveryRules { delay_ms: None, is_ordered: true };
+const HOUR_MS: i64 = 3_600_000;
+const NONE: [Offset; 0] = [];
+
+struct Queue {
+    log: Vec<InspectedRecords>,
+    limits: Limits,
+    rules: DeliveryRules,
+    kept: KeptPartition,
+    now: MonotonicTime,
+    wall_ms: i64,
+    coordinator: State,
+    /// The coordinator's log after compaction.
+    compacted: Vec<Record>,
+}
+
+impl Queue {
+    /// `records` has the timestamp and key of each record.
+    fn new(limits: Limits, rules: DeliveryRules, records: impl IntoIterator<Item = (i64, Option<u64>)>) -> Queue {
+        let log =
+            (0..).zip(records).map(|(first, (timestamp, key))| InspectedRecords { first, last: first, timestamp, key });
+        let mut coordinator = State::new();
+        let compacted = write(&mut coordinator, Action::Initialize { state_epoch: 0, start: 0 });
+        let kept = load(&coordinator, &limits);
+        Queue { log: log.collect(), limits, rules, kept, now: at(0), wall_ms: 0, coordinator, compacted }
+    }
+
+    fn machine(&mut self) -> &mut SharePartition {
+        let machine = self.kept.machine_mut();
+        machine.set_rules(self.rules);
+        machine.set_wall_time(WallTime(self.wall_ms));
+        machine.expire(self.now, &self.limits);
+        machine
+    }
+
+    fn fetch(&mut self, member: &str, max_records: i64) -> Vec<Offset> {
+        let Queue { limits, now, .. } = *self;
+        let end = self.log.last().unwrap().last + 1;
+        while let Some((from, count)) = self.machine().next_to_inspect(&limits).filter(|(from, _)| *from < end) {
+            let rest = self.log[self.log.partition_point(|records| records.last < from)..].iter().copied();
+            let records: Vec<_> = rest.take_while(|records| records.first < from + count + 3).collect();
+            self.machine().inspect(&limits, &Inspection { from, end: records.last().unwrap().last + 1, records });
+        }
+        let Some(from) = self.machine().next_offset(&limits) else { return Vec::new() };
+        let request = AcquireRequest { member: &Str::copy_from(member), max_records, is_strict: true, batch_size: 500 };
+        let acquired = self.machine().acquire(now, &limits, request, from, &found(&[(0, end - 1)]));
+        acquired.iter().flat_map(|range| range.first..=range.last).collect()
+    }
+
+    fn poll(&mut self) -> Vec<Offset> {
+        self.fetch("a", 500)
+    }
+
+    fn acknowledge(&mut self, member: &str, offsets: &[Offset], kind: Acknowledgement) {
+        for run in offsets.chunk_by(|one, next| one + 1 == *next) {
+            let batches = say(run[0], run[run.len() - 1], kind);
+            self.kept.machine_mut().acknowledge(self.now, &self.limits, member, &batches).unwrap();
+        }
+    }
+
+    /// Stores the changes. Returns the records that the coordinator has written.
+    fn store(&mut self) -> Vec<Record> {
+        let Some((changes, change)) = self.kept.next_write() else { return Vec::new() };
+        let records = write(&mut self.coordinator, Action::Write(change));
+        for record in &records {
+            self.compacted.retain(|old| std::mem::discriminant(&old.value) != std::mem::discriminant(&record.value));
+            self.compacted.push(record.clone());
+        }
+        self.kept.written(changes);
+        records
+    }
+
+    /// Replaces the coordinator and the leader.
+    fn fail_over(&mut self) {
+        let mut loaded = State::new();
+        self.compacted.iter().for_each(|record| ShareState::replay(&mut loaded, record));
+        assert_eq!(loaded, self.coordinator);
+        self.kept = load(&loaded, &self.limits);
+        self.kept.machine_mut().restart_backoffs(self.now, &self.limits, None);
+    }
+
+    fn waiting(&mut self) -> WaitingSummary {
+        let Queue { limits, now, wall_ms, .. } = *self;
+        self.machine().waiting(now, WallTime(wall_ms), &limits)
+    }
+
+    fn wake_up(&self) -> Duration {
+        self.kept.machine().next_wake_up(self.now, &self.limits).unwrap()
+    }
+}
+
+fn load(coordinator: &State, limits: &Limits) -> KeptPartition {
+    KeptPartition::load(coordinator.values().next().unwrap(), 0, (0, Offset::MAX), limits).unwrap().0
+}
+
+fn with_backoff(seconds: u64) -> Limits {
+    Limits { backoff: Duration::from_secs(seconds), ..Limits::DEFAULT }
+}
+
+#[test]
+fn the_backoff_doubles_up_to_its_limit_and_a_new_leader_restarts_it() {
+    let mut queue = Queue::new(with_backoff(60), DeliveryRules::default(), [(0, None)]);
+    for seconds in [60, 120, 240, 300] {
+        let expected = Duration::from_secs(seconds)..=Duration::from_secs(seconds * 6 / 5);
+        assert_eq!(queue.poll(), [0]);
+        queue.acknowledge("a", &[0], Release);
+        assert!(expected.contains(&queue.wake_up()));
+        queue.store();
+        queue.now = queue.now + Duration::from_secs(seconds - 1);
+        assert_eq!(queue.poll(), NONE);
+        queue.fail_over();
+        assert!(expected.contains(&queue.wake_up()));
+        queue.now = queue.now + queue.wake_up();
+    }
+    assert_eq!(queue.poll(), [0]);
+    queue.acknowledge("a", &[0], Release);
+    assert_eq!(queue.machine().start(), 1);
+}
+
+#[test]
+fn a_reload_on_the_same_broker_keeps_the_deadlines() {
+    let mut queue = Queue::new(with_backoff(100), DeliveryRules::default(), [(0, None); 2]);
+    for (offset, seconds) in [(0, 90), (1, 150)] {
+        assert_eq!(queue.fetch("a", 1), [offset]);
+        queue.acknowledge("a", &[offset], Release);
+        queue.now = at(seconds);
+    }
+    queue.store();
+    let before = queue.waiting();
+    let previous = std::mem::replace(&mut queue.kept, load(&queue.coordinator, &queue.limits));
+    queue.kept.machine_mut().restart_backoffs(queue.now, &queue.limits, Some(previous.machine()));
+    assert_eq!((queue.waiting(), queue.poll()), (before, vec![0]));
+}
+
+#[test]
+fn expired_locks_back_off_with_jitter() {
+    let mut queue = Queue::new(with_backoff(100), DeliveryRules::default(), [(0, None); 100]);
+    (0..100).for_each(|member| assert_eq!(queue.fetch(&member.to_string(), 1), [member]));
+    for (seconds, waiting) in [(129, 100..=100), (140, 40..=60), (150, 0..=0)] {
+        queue.now = at(seconds);
+        assert!(waiting.contains(&queue.waiting().backoff), "{seconds}");
+    }
+}
+
+#[test]
+fn a_million_records_finish_behind_one_that_waits_or_is_held() {
+    for rules in [DELAYED, DeliveryRules::default()] {
+        let mut queue = Queue::new(Limits::DEFAULT, rules, [(HOUR_MS, None)]);
+        assert_eq!(queue.fetch("slow", 1).is_empty(), rules == DELAYED);
+        let batch = |first| InspectedRecords { first, last: first + 499, timestamp: 0, key: None };
+        queue.log.extend((1..1_000_000).step_by(500).map(batch));
+        for kind in [Accept, Reject].repeat(1_000) {
+            let offsets = queue.poll();
+            queue.acknowledge("a", &offsets, kind);
+            queue.store();
+        }
+        let stored = queue.coordinator.values().next().unwrap();
+        assert_eq!((stored.start, stored.finished_count, stored.batches.len()), (0, 1_000_000, 1));
+        queue.fail_over();
+        queue.wall_ms = HOUR_MS;
+        assert_eq!(queue.poll(), [0]);
+    }
+}
+
+#[test]
+fn with_ten_thousand_waiting_records_an_average_write_is_under_a_tenth_of_the_state() {
+    let limits = Limits { waiting: 20_000, ..Limits::DEFAULT };
+    let mut queue = Queue::new(limits, DELAYED, (0..22_000).map(|offset| (offset % 2 * HOUR_MS, None)));
+    let mut process = |count: i64| {
+        let offsets = queue.fetch("a", count);
+        queue.acknowledge("a", &offsets, Accept);
+        assert!(queue.kept.next_write().unwrap().1.batches.len() <= offsets.len());
+        queue.store()
+    };
+    (0..10).for_each(|_| drop(process(1_000)));
+    let records: Vec<Record> = (0..100).flat_map(|_| process(10)).collect();
+    let bytes = |record: &Record| record.encode().unwrap().1.unwrap().len();
+    let snapshot = records.iter().find(|record| matches!(record.value, Value::Snapshot(_))).map(bytes).unwrap();
+    let average = records.iter().map(bytes).sum::<usize>() / 100;
+    assert!(average < snapshot / 10, "{average} of {snapshot} bytes");
+    queue.fail_over();
+    assert_eq!(queue.poll(), NONE);
+    assert_eq!(queue.waiting().delayed, 11_000);
+    queue.wall_ms = HOUR_MS;
+    assert_eq!(queue.fetch("a", 5_000).len(), 2_000, "the lock limit applies to due records");
+}
+
+#[test]
+fn due_times_follow_the_clock_and_the_setting_both_ways() {
+    let mut queue = Queue::new(Limits::DEFAULT, DELAYED, [HOUR_MS, HOUR_MS, HOUR_MS, 0].map(|ms| (ms, None)));
+    assert_eq!(queue.poll(), [3]);
+    assert_eq!(queue.waiting().next_due, Some(WallTime(HOUR_MS)));
+    assert_eq!(queue.wake_up(), Duration::from_secs(1), "a step forward is noticed");
+    queue.wall_ms = HOUR_MS;
+    assert_eq!(queue.fetch("a", 1), [0]);
+    queue.wall_ms -= 1;
+    assert_eq!(queue.poll(), NONE);
+    assert_eq!(queue.wake_up(), Duration::from_millis(1));
+    queue.rules.delay_ms = None;
+    assert_eq!(queue.fetch("a", 1), [1]);
+    queue.rules.delay_ms = Some(i64::MAX);
+    assert_eq!(queue.poll(), NONE);
+}
+
+#[test]
+fn a_key_is_free_only_after_its_dead_letter_is_written_and_that_is_stored() {
+    let limits = Limits { keeps_dead_letters: true, ..Limits::DEFAULT };
+    let mut queue = Queue::new(limits, ORDERED, [Some(7), Some(7), None, None].map(|key| (0, key)));
+    assert_eq!(queue.poll(), [0, 2, 3]);
+    queue.acknowledge("a", &[0], Reject);
+    queue.store();
+    queue.fail_over();
+    assert_eq!(queue.poll(), [2, 3]);
+    let letters = queue.machine().dead_letters().unwrap();
+    queue.machine().archive(&letters, 0);
+    assert_eq!(queue.poll(), NONE);
+    queue.store();
+    assert_eq!(queue.poll(), [1]);
+}
+
+#[test]
+fn a_stuck_key_stops_at_the_limit_and_is_reported() {
+    let limits = Limits { waiting: 5, ..Limits::DEFAULT };
+    let mut queue = Queue::new(limits, ORDERED, [1, 1, 2, 2, 2, 2, 2, 3].map(|key| (0, Some(key))));
+    assert_eq!(queue.poll(), [0, 2]);
+    let stuck = WaitingSummary { blocked: 5, blocking_offset: Some(2), is_limit_reached: true, ..Default::default() };
+    assert_eq!(queue.waiting(), stuck);
+    assert_eq!(queue.machine().next_to_inspect(&limits), None);
+    queue.machine().trim(4);
+    queue.store();
+    assert_eq!((queue.poll(), queue.waiting().removed), (vec![4, 7], 2));
+}
+
+#[test]
+fn a_compacted_record_frees_its_key() {
+    let mut queue = Queue::new(Limits::DEFAULT, ORDERED, [(0, Some(1)); 3]);
+    assert_eq!(queue.poll(), [0]);
+    queue.acknowledge("a", &[0], Release);
+    let request = AcquireRequest { member: &"a".into(), max_records: 5, is_strict: false, batch_size: 5 };
+    assert_eq!(queue.machine().acquire(at(0), &Limits::DEFAULT, request, 0, &found(&[(2, 2)])), []);
+    queue.store();
+    assert_eq!(queue.poll(), [2]);
+}
+
+/// Each step is the duration of one job. The workers start one after another, and ask for 500 records at a time.
+#[test]
+fn fifty_workers_stay_busy_with_a_thousand_keys() {
+    const STEPS: usize = 300;
+    let mut queue = Queue::new(Limits::DEFAULT, ORDERED, (0..30_000).map(|offset| (0, Some(offset % 1_000))));
+    let mut workers = vec![(Vec::new(), 0); 50];
+    let mut finished = 0;
+    for step in 0..STEPS {
+        for (name, (held, done_at)) in workers.iter_mut().enumerate().take(step + 1) {
+            if *done_at <= step {
+                finished += held.len();
+                queue.acknowledge(&name.to_string(), held, Accept);
+                queue.store();
+                *held = queue.fetch(&name.to_string(), 500);
+                *done_at = step + held.len();
+            }
+        }
+    }
+    assert!(finished > 40 * STEPS, "{finished}");
+}
+
+proptest! {
+    #[test]
+    fn records_are_never_early_skipped_or_out_of_order(
+        records in prop::collection::vec((0..100_i64, prop::option::of(0..6_u64)), 1..80),
+        steps in prop::collection::vec((0..10_u8, 0..100_i64), 0..150),
+        waiting in 1..60_i64,
+    ) {
+        let limits = Limits { waiting, records: 16, deliveries: 1_000, max_backoff: Duration::ZERO, ..with_backoff(1) };
+        let mut queue = Queue::new(limits, DeliveryRules { is_ordered: true, ..DELAYED }, records.clone());
+        let mut held = Vec::new();
+        let mut delivered = BTreeSet::new();
+        let mut accepted = BTreeSet::new();
+        let draining = [(6, 100), (7, 0), (0, 0), (2, 0), (5, 0)].repeat(records.len() + 1);
+        for (step, value) in steps.into_iter().chain(draining) {
+            match step {
+                0 | 1 => for offset in queue.fetch("a", 1 + value % 8) {
+                    let (timestamp, key) = records[offset as usize];
+                    prop_assert!(!delivered.insert(offset) || timestamp <= queue.wall_ms, "{} is early", offset);
+                    for other in queue.log.iter().filter(|other| key.is_some() && other.key == key) {
+                        prop_assert!(other.first >= offset || accepted.contains(&other.first), "{} overtakes", offset);
+                        prop_assert!(other.first <= offset || !delivered.contains(&other.first), "{} is late", offset);
+                    }
+                    held.push(offset);
+                },
+                2..=4 => if let Some(offset) = held.pop() {
+                    queue.acknowledge("a", &[offset], if step == 4 { Release } else { Accept });
+                    accepted.extend((step != 4).then_some(offset));
+                },
+                5 | 8 => drop(queue.store()),
+                6 => queue.wall_ms = value,
+                7 => {
+                    queue.now = queue.now + Duration::from_secs(40);
+                    held.clear();
+                }
+                _ => {
+                    queue.fail_over();
+                    held.clear();
+                }
+            }
+        }
+        prop_assert_eq!((accepted.len(), queue.machine().start() as usize), (records.len(), records.len()));
+        prop_assert_eq!(&queue.machine().keys, &KeyQueues::default());
+    }
+}

@@ -1,0 +1,133 @@
+//! Reports what waits, and when members should fetch again.
+
+use std::time::Duration;
+
+use raftsman_types::{MonotonicTime, Offset, WallTime};
+
+use super::{Kind, Limits, MAX_UNFINISHED, SharePartition, Status};
+
+/// How often members check for changes that wake nobody: a step of the wall clock, a new delay, or a higher limit.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The waiting records of a share partition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct WaitingSummary {
+    /// Records that wait for their next delivery attempt.
+    pub backoff: i64,
+    /// Records that wait for their due time.
+    pub delayed: i64,
+    /// Records that wait for an earlier record with the same key.
+    pub blocked: i64,
+    /// When the next backoff or delay ends.
+    pub next_due: Option<WallTime>,
+    /// The record that blocks the most records of its key. If no key is blocked but the limit is reached, the first
+    /// waiting record.
+    pub blocking_offset: Option<Offset>,
+    /// Whether so many records wait that the leader has stopped reading ahead.
+    pub is_limit_reached: bool,
+    /// The waiting records that were deleted from the log since the leader loaded the share partition.
+    pub removed: u64,
+}
+
+/// The conditions that a member without records waits on.
+#[derive(Debug, Clone, Copy)]
+pub struct Readiness {
+    acquirable: Option<Offset>,
+    can_read_ahead: bool,
+    wait: Duration,
+}
+
+impl Readiness {
+    /// Whether members that found no records `before` must fetch again, to get records or set an earlier timer.
+    pub fn improves_on(self, before: Readiness) -> bool {
+        self.acquirable.is_some() && self.acquirable != before.acquirable
+            || self.can_read_ahead && !before.can_read_ahead
+            || self.wait < before.wait
+    }
+}
+
+impl SharePartition {
+    pub fn readiness(&self, now: MonotonicTime, limits: &Limits) -> Readiness {
+        Readiness {
+            acquirable: self.next_offset(limits).filter(|offset| *offset < self.end),
+            can_read_ahead: match self.rules.needs_inspection() {
+                true => self.next_to_inspect(limits).is_some(),
+                false => self.capacity(limits) > 0,
+            },
+            wait: self.shortest_wait(now, self.wall).unwrap_or(Duration::MAX),
+        }
+    }
+
+    /// How long a member that found no records may wait before it fetches again, unless it is woken.
+    pub fn next_wake_up(&self, now: MonotonicTime, limits: &Limits) -> Option<Duration> {
+        // After a step back, delayed records count as available until they are inspected again.
+        let timed = self.spans.count(Kind::Delayed) + self.spans.count(Kind::Available);
+        let must_recheck = self.rules.delay_ms.is_some() && timed > 0 || self.is_limit_reached(limits);
+        let recheck = must_recheck.then_some(RECHECK_INTERVAL);
+        [self.until_deadline(Kind::Acquired, now), self.shortest_wait(now, self.wall), recheck]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    pub fn waiting_count(&self) -> i64 {
+        self.spans.count(Kind::Backoff) + self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked)
+    }
+
+    /// The records whose memory the lock limit does not bound: those that wait, or have waited and lack a free lock.
+    pub fn passed_over_count(&self, limits: &Limits) -> i64 {
+        self.waiting_count() + (self.spans.count(Kind::Available) - limits.records).max(0)
+    }
+
+    /// Whether records wait, or might wait again if the share partition were unloaded.
+    pub fn has_waits(&self, limits: &Limits) -> bool {
+        self.waiting_count() > 0 || !limits.backoff.is_zero() && self.spans.count(Kind::Available) > 0
+    }
+
+    /// See [`WaitingSummary::removed`].
+    pub fn removed_count(&self) -> u64 {
+        self.removed
+    }
+
+    pub fn waiting(&self, now: MonotonicTime, wall: WallTime, limits: &Limits) -> WaitingSummary {
+        let blocked = self.spans.count(Kind::Blocked);
+        let is_limit_reached = self.is_limit_reached(limits);
+        let blocking_offset = if blocked > 0 {
+            self.keys.head_of_longest()
+        } else if is_limit_reached {
+            let mut spans = self.spans.overlapping(self.start..=self.end);
+            spans.find(|(_, span)| span.status.is_waiting()).map(|(first, _)| first)
+        } else {
+            None
+        };
+        let wait_ms = self.shortest_wait(now, wall).map(|wait| wait.as_millis().try_into().unwrap_or(i64::MAX));
+        WaitingSummary {
+            backoff: self.spans.count(Kind::Backoff),
+            delayed: self.spans.count(Kind::Delayed),
+            blocked,
+            next_due: wait_ms.map(|wait_ms| WallTime(wall.0.saturating_add(wait_ms))),
+            blocking_offset,
+            is_limit_reached,
+            removed: self.removed,
+        }
+    }
+
+    fn is_limit_reached(&self, limits: &Limits) -> bool {
+        let waiting = self.waiting_count();
+        waiting >= limits.waiting || waiting > 0 && self.unfinished_count() >= MAX_UNFINISHED
+    }
+
+    /// The time until the next backoff or delay ends.
+    fn shortest_wait(&self, now: MonotonicTime, wall: WallTime) -> Option<Duration> {
+        let delay = self.spans.first_of(Kind::Delayed).and_then(|(_, span)| match span.status {
+            Status::Delayed(due) => Some(Duration::from_millis(due.max(wall).0.abs_diff(wall.0))),
+            _ => None,
+        });
+        delay.into_iter().chain(self.until_deadline(Kind::Backoff, now)).min()
+    }
+
+    fn until_deadline(&self, kind: Kind, now: MonotonicTime) -> Option<Duration> {
+        let (_, span) = self.spans.first_of(kind)?;
+        Some(span.status.deadline()?.since(now))
+    }
+}
