@@ -11,16 +11,20 @@ mod connection;
 mod consumers;
 mod counts;
 mod failover;
+mod floor;
 mod groups;
 mod growth;
 mod idle;
 mod link;
 mod load;
 mod log;
+mod long_link;
+mod many_partitions;
 mod meter;
 mod metrics;
 mod plans;
 mod processes;
+mod queues;
 mod registry;
 mod repair;
 mod replicas;
@@ -34,8 +38,10 @@ mod slow_node;
 mod stalls;
 mod startup;
 mod steady;
+mod suites;
 mod takeover;
 mod temporary;
+mod threads;
 mod tiering;
 mod transactions;
 mod validation;
@@ -53,16 +59,18 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 10] = [
+const STANDARD: [Standard; 12] = [
     ("counts", "allocations, copies, thread sleeps and CPU of a Produce, a Fetch and an idle second", counts::run),
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
     ("temporary", "startup and first use of a three-node test cluster, next to Apache Kafka", temporary::run),
-    ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
+    ("failover", "time from the kill of a leader to the next acknowledgement, next to Apache Kafka", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
     ("slow-node", "time until a node with a slow disk or CPU is demoted, and the latency afterwards", slow_node::run),
     ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", transactions::run),
     ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", scaling::run),
     ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", balance::run),
+    ("long-link", "replication of one partition over a link with a round trip of 100 ms", long_link::run),
+    ("threads", "CPU share of the busiest thread under produce load, with the settings for 16 cores", threads::run),
     ("metrics", "cost of /metrics on a node with 10,000 partitions", metrics::run),
 ];
 
@@ -83,6 +91,16 @@ struct Arguments {
 // The benchmarks with arguments. The hidden ones are loads that a benchmark starts as processes.
 #[derive(Subcommand)]
 enum Alone {
+    /// All headline figures of the README and the manual, next to Apache Kafka and the kernel alone
+    Headline,
+    /// The data path of this build next to that of another Raftsman binary
+    Compare {
+        other: PathBuf,
+        #[arg(long, default_value_t = 3, value_parser = count().range(1..))]
+        rounds: usize,
+    },
+    /// CPU that the kernel alone needs to store and to serve a gigabyte
+    Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
     Versus(Box<versus::Options>),
     /// Rebalances of a large consumer group, next to Apache Kafka
@@ -101,6 +119,11 @@ enum Alone {
         size: usize,
         /// Parts of the names of the scenarios to run
         scenarios: Vec<String>,
+    },
+    /// Startup, DeleteRecords, and creating and deleting a topic, with many partitions and with a tenth of them
+    ManyPartitions {
+        #[arg(long, default_value_t = 30_000, value_parser = count().range(1_000..))]
+        partitions: usize,
     },
     /// Speed and CPU of the log alone, next to the bare disk
     Log {
@@ -125,6 +148,8 @@ enum Alone {
         #[arg(long, default_value_os_t = target())]
         directory: PathBuf,
     },
+    /// CPU of a share group, and the rate of 50 workers that keep each key in order
+    Queues,
     /// Bytes that the repair of one corrupt batch transfers
     Repair {
         /// The size of the replica
@@ -191,13 +216,18 @@ fn run_standard(names: &[String]) -> Result {
 
 fn run_alone(benchmark: Alone) -> Result {
     match benchmark {
+        Alone::Headline => suites::run_headline(),
+        Alone::Compare { other, rounds } => suites::run_comparison(&other, rounds),
+        Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::Groups { members } => groups::run(members),
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),
+        Alone::ManyPartitions { partitions } => many_partitions::run(partitions),
         Alone::Log { gigabytes, directory, parts } => log::run(gigabytes, &directory, &parts),
         Alone::Security { parts } => security::run(&parts),
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
+        Alone::Queues => queues::run(),
         Alone::Repair { megabytes } => repair::run(megabytes),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Takeover(options) => takeover::run(&options),

@@ -1,55 +1,52 @@
-//! Tells whether any replica was used, so that an idle broker does not visit all of them at every
-//! checkpoint interval.
+//! Tracks which replicas were used, so that a checkpoint does not visit the idle ones.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
 use parking_lot::{Mutex, MutexGuard};
 
-/// Set when replicas have to be visited at the next checkpoint interval.
-#[derive(Clone, Default)]
-pub(crate) struct Activity(Arc<AtomicBool>);
+/// The replicas to visit at the next checkpoint interval.
+pub(crate) type Activity<R> = Arc<Mutex<Vec<Weak<R>>>>;
 
-impl Activity {
-    pub fn note(&self) {
-        // Reading first keeps the cache line shared between cores.
-        if !self.0.load(Ordering::SeqCst) {
-            self.0.store(true, Ordering::SeqCst);
+/// A mutex that records its replica as active whenever it is locked, so that the next checkpoint cannot miss a change
+/// of its content.
+pub(crate) struct WatchedMutex<T, R> {
+    content: Mutex<T>,
+    replica: Weak<R>,
+    /// Whether the replica is in `activity`, or was taken from there and is about to be visited.
+    is_active: AtomicBool,
+    activity: Activity<R>,
+}
+
+impl<T, R> WatchedMutex<T, R> {
+    pub fn new(content: T, replica: Weak<R>, activity: Activity<R>) -> Self {
+        WatchedMutex { content: Mutex::new(content), replica, is_active: AtomicBool::new(false), activity }
+    }
+
+    pub fn mark_active(&self) {
+        if !self.is_active.load(Ordering::SeqCst) && !self.is_active.swap(true, Ordering::SeqCst) {
+            self.activity.lock().push(Weak::clone(&self.replica));
         }
     }
 
-    /// Whether there was any activity since the last call.
-    pub fn take(&self) -> bool {
-        self.0.swap(false, Ordering::SeqCst)
-    }
-}
-
-/// A mutex that records activity whenever it is locked, so that the next checkpoint cannot miss a change of
-/// its content.
-pub(crate) struct WatchedMutex<T> {
-    content: Mutex<T>,
-    activity: Activity,
-}
-
-impl<T> WatchedMutex<T> {
-    pub fn new(content: T, activity: Activity) -> WatchedMutex<T> {
-        activity.note();
-        WatchedMutex { content: Mutex::new(content), activity }
+    /// Call this after taking the replica from the [`Activity`], and before visiting it.
+    pub fn mark_idle(&self) {
+        self.is_active.store(false, Ordering::SeqCst);
     }
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let guard = self.content.lock();
         // Activity is recorded while `content` is locked, so that the checkpoint that it triggers sees the
         // complete change.
-        self.activity.note();
+        self.mark_active();
         guard
     }
 
     pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
-        self.content.try_lock().inspect(|_| self.activity.note())
+        self.content.try_lock().inspect(|_| self.mark_active())
     }
 
-    /// Locks without recording activity. Otherwise each periodic visit of the replicas would trigger the next one.
+    /// Locks without recording activity. Otherwise each periodic visit of a replica would trigger the next one.
     pub fn lock_for_visit(&self) -> MutexGuard<'_, T> {
         self.content.lock()
     }

@@ -32,18 +32,24 @@ pub(crate) fn check<'a>(
             return Err(LinkError::Metadata(link));
         }
     }
+    let log_dirs: Vec<PathBuf> = log_dirs.filter_map(|path| path.canonicalize().ok()).collect();
+    if !log_dirs.iter().any(|path| has_links(path)) {
+        return Ok(());
+    }
     let mut replicas = BTreeMap::new();
-    for other in log_dirs
-        .filter_map(|path| path.canonicalize().ok())
-        .flat_map(|path| entries(&path))
-        .filter(|path| is_replica(path))
-    {
+    for other in log_dirs.iter().flat_map(|path| entries(path)).filter(|path| is_replica(path)) {
         let target = other.is_symlink().then(|| other.canonicalize().ok()).flatten().unwrap_or_else(|| other.clone());
         if let Some(one) = replicas.insert(target, other.clone()).filter(|one| *one != other) {
             return Err(LinkError::SameReplica { one, other });
         }
     }
     Ok(())
+}
+
+/// Uses the file types in the listing, which saves a system call for each replica.
+fn has_links(directory: &Path) -> bool {
+    let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()))
 }
 
 fn entries(directory: &Path) -> Vec<PathBuf> {

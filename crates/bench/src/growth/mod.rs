@@ -9,7 +9,7 @@ mod member;
 mod producers;
 pub mod requests;
 mod share;
-mod trial;
+pub mod trial;
 
 use member::Kind::{Consumer, Share, Streams};
 use trial::{Measured, Trial};

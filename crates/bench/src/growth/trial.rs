@@ -87,6 +87,12 @@ impl Trial {
         self.measured.into_inner()
     }
 
+    /// Replaces the connection, after a restart of the first node.
+    pub fn reconnect(&mut self) -> Result {
+        self.connection = self.connect()?;
+        Ok(())
+    }
+
     /// Opens another connection.
     pub fn connect(&self) -> Result<Arc<Connection>> {
         connect(&self.runtime, self.address)

@@ -1,80 +1,76 @@
 //! The checkpoint files that the logs of a directory share.
-//!
-//! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry
-//! is therefore a checksum of the others. It has the form of a partition that cannot exist, so Kafka
-//! and earlier releases ignore it, and drop it with their first checkpoint.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::sync::PoisonError;
+use std::collections::BTreeMap;
+use std::sync::{MutexGuard, PoisonError};
 
-use raftsman_records::crc32c;
 use raftsman_types::{Offset, TopicPartition};
 
+use super::offset_file::{OffsetFile, Offsets};
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_small, write_atomically};
-use crate::checkpoint::{checkpoint_lines, format_checkpoint};
-use crate::error::LogError;
 
-const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
-const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
-const COMPACTED_OFFSETS: &str = "cleaner-offset-checkpoint";
-const ALL: [&str; 4] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS];
-/// The fake topic and partition that identify the checksum line. The checksum follows as a negative offset, because
-/// release 0.2.0 would preserve an entry with a positive recovery point.
-const CHECKSUM_PREFIX: &str = "__checksum -1 ";
+const NAMES: [&str; 4] = [
+    "recovery-point-offset-checkpoint",
+    "log-start-offset-checkpoint",
+    "cleaner-offset-checkpoint",
+    "replication-offset-checkpoint",
+];
+// Indexes into `NAMES`.
+const RECOVERY_POINTS: usize = 0;
+const LOG_START_OFFSETS: usize = 1;
+const COMPACTED_OFFSETS: usize = 2;
+const HIGH_WATERMARKS: usize = 3;
 
-fn checksum_line(lines: &[impl AsRef<str>]) -> String {
-    let text: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
-    format!("{CHECKSUM_PREFIX}{}", -1 - i64::from(crc32c(text.join("\n").as_bytes())))
+/// A partition's entries in the four checkpoint files. `None` means that a file has no entry for it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct CheckpointEntry {
+    pub recovery_point: Option<Offset>,
+    pub log_start_offset: Option<Offset>,
+    pub compacted_upto: Option<Offset>,
+    pub high_watermark: Option<Offset>,
 }
 
-fn format_offsets(mut lines: Vec<String>) -> String {
-    if !lines.is_empty() {
-        lines.push(checksum_line(&lines));
+impl CheckpointEntry {
+    fn in_file(&self, index: usize) -> Option<Offset> {
+        [self.recovery_point, self.log_start_offset, self.compacted_upto, self.high_watermark][index]
     }
-    format_checkpoint(lines.into_iter())
-}
-
-/// Returns the lines of a file, checked against the checksum if there is one.
-fn checked_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
-    let mut lines = checkpoint_lines(path, bytes)?;
-    let malformed = |reason: &str| LogError::MalformedFile { path: path.to_owned(), reason: reason.to_owned() };
-    match lines.pop_if(|line| line.starts_with(CHECKSUM_PREFIX)) {
-        Some(stored) if stored != checksum_line(&lines) => Err(malformed("its checksum is wrong")),
-        _ if !bytes.ends_with(b"\n") => Err(malformed("its last line is incomplete")),
-        _ => Ok(lines),
-    }
-}
-
-fn parse_offsets(path: &Path, bytes: &[u8]) -> Result<BTreeMap<TopicPartition, Offset>, LogError> {
-    let entry = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [topic, partition, offset] => {
-            let partition = partition.parse().ok().filter(|partition| *partition >= 0)?;
-            Some((TopicPartition { topic: topic.into(), partition }, offset.parse().ok()?))
-        }
-        _ => None,
-    };
-    let invalid =
-        |line| LogError::MalformedFile { path: path.to_owned(), reason: format!("line {line:?} is not a valid entry") };
-    checked_lines(path, bytes)?.into_iter().map(|line| entry(line).ok_or_else(|| invalid(line))).collect()
 }
 
 /// Access to the checkpoint files. A missing or corrupt file reads as an empty map, because it can be rebuilt from the
-/// logs. A write replaces the whole file durably.
+/// logs. All changes are durable on return. `write_*` replaces all entries, and `update_*` keeps those of other
+/// partitions, at a cost that does not depend on their number.
 impl LogDirectory {
-    /// Returns whether all checkpoint files exist and are intact.
-    ///
-    /// # Errors
-    /// An I/O error.
-    pub fn has_intact_checkpoints(&self) -> Result<bool, DirectoryError> {
-        for path in ALL.map(|name| self.path.join(name)) {
-            if self.read_checkpoint(&path)?.is_none_or(|bytes| parse_offsets(&path, &bytes).is_err()) {
-                return Ok(false);
-            }
+    /// Replaces the content of all checkpoint files. Returns whether the high watermarks had to be written.
+    pub fn write_checkpoints(&self, entries: &[(TopicPartition, CheckpointEntry)]) -> Result<bool, DirectoryError> {
+        let mut is_written = [false; NAMES.len()];
+        for (index, file) in self.offset_files()?.iter_mut().enumerate() {
+            let offsets = entries.iter().filter_map(|(name, entry)| Some((name.clone(), entry.in_file(index)?)));
+            is_written[index] = file.replace(&*self.fs, &offsets.collect())?;
         }
-        Ok(true)
+        Ok(is_written[HIGH_WATERMARKS])
+    }
+
+    /// Sets these partitions' entries in all checkpoint files. Returns whether the high watermarks had to be written.
+    pub fn update_checkpoints(&self, entries: &[(TopicPartition, CheckpointEntry)]) -> Result<bool, DirectoryError> {
+        let mut is_written = [false; NAMES.len()];
+        for (index, file) in self.offset_files()?.iter_mut().enumerate() {
+            entries.iter().for_each(|(name, entry)| file.set(name, entry.in_file(index)));
+            is_written[index] = file.write(&*self.fs)?;
+        }
+        Ok(is_written[HIGH_WATERMARKS])
+    }
+
+    pub fn update_log_start_offsets(&self, starts: &[(TopicPartition, Offset)]) -> Result<(), DirectoryError> {
+        let file = &mut self.offset_files()?[LOG_START_OFFSETS];
+        starts.iter().for_each(|(name, start)| file.set(name, Some(*start)));
+        file.write(&*self.fs)?;
+        Ok(())
+    }
+
+    /// Merges the change logs into the checkpoint files, and rewrites files that are missing or corrupt. Does nothing
+    /// before this process's first checkpoint.
+    pub fn consolidate_checkpoints(&self) -> Result<(), DirectoryError> {
+        let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(files.iter_mut().try_for_each(|file| file.consolidate(&*self.fs))?)
     }
 
     /// Returns the recovery point of each log: everything below it was flushed.
@@ -127,47 +123,33 @@ impl LogDirectory {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }
 
-    /// Removes partitions from all four checkpoint files. The other lines are copied without being parsed.
+    /// Removes partitions from all four checkpoint files. After an error, the next checkpoint completes the removal.
     pub(super) fn forget_offsets(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
-        let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        let names: BTreeSet<String> = partitions.iter().map(|at| format!("{} {}", at.topic, at.partition)).collect();
-        for name in ALL {
-            let path = self.path.join(name);
-            let Some(bytes) = self.read_checkpoint(&path)? else { continue };
-            // A corrupt file can be skipped, because its entries are never used.
-            let Ok(mut lines) = checked_lines(&path, &bytes) else { continue };
-            let count = lines.len();
-            lines.retain(|line| line.rsplit_once(' ').is_none_or(|(name, _)| !names.contains(name)));
-            if lines.len() < count {
-                write_atomically(
-                    &*self.fs,
-                    &path,
-                    format_offsets(lines.into_iter().map(str::to_owned).collect()).as_bytes(),
-                )?;
-            }
+        let mut files = self.offset_files()?;
+        let mut changed = Vec::new();
+        for file in files.iter_mut() {
+            let mut has_removed = false;
+            partitions.iter().for_each(|name| has_removed |= file.remove(name));
+            changed.extend(has_removed.then_some(file));
         }
-        Ok(())
+        Ok(changed.into_iter().try_for_each(|file| file.write(&*self.fs).map(drop))?)
     }
 
-    /// Reads a checkpoint file. Returns `None` if it is missing or empty, because Kafka creates these files long before
-    /// it first writes them.
-    fn read_checkpoint(&self, path: &Path) -> Result<Option<Vec<u8>>, DirectoryError> {
-        Ok(read_small(&*self.fs, path)?.filter(|bytes| !bytes.is_empty()))
+    /// Locks the files for a change, and reads them if it is the first.
+    fn offset_files(&self) -> Result<MutexGuard<'_, Vec<OffsetFile>>, DirectoryError> {
+        let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        for name in &NAMES[files.len()..] {
+            files.push(OffsetFile::read(&*self.fs, self.path.join(name))?);
+        }
+        Ok(files)
     }
 
-    fn read_offsets(&self, name: &str) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
-        let path = self.path.join(name);
-        let Some(bytes) = self.read_checkpoint(&path)? else { return Ok(BTreeMap::new()) };
-        Ok(parse_offsets(&path, &bytes).unwrap_or_else(|error| {
-            tracing::warn!("{error}; the file is rebuilt from the logs");
-            BTreeMap::new()
-        }))
+    fn read_offsets(&self, index: usize) -> Result<Offsets, DirectoryError> {
+        Ok(OffsetFile::read(&*self.fs, self.path.join(NAMES[index]))?.offsets)
     }
 
-    fn write_offsets(&self, name: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
-        let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        let lines = offsets.iter().map(|(at, offset)| format!("{} {} {offset}", at.topic, at.partition)).collect();
-        write_atomically(&*self.fs, &self.path.join(name), format_offsets(lines).as_bytes())?;
+    fn write_offsets(&self, index: usize, offsets: &Offsets) -> Result<(), DirectoryError> {
+        self.offset_files()?[index].replace(&*self.fs, offsets)?;
         Ok(())
     }
 }

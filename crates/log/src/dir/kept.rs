@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{Offset, TopicId, TopicIdPartition, TopicPartition, Uuid, WallTime};
 
 use super::partitions::DELETE_SUFFIX;
-use super::{DirectoryError, LogDirectory};
+use super::{CheckpointEntry, DirectoryError, LogDirectory};
 use crate::error::IoContext;
 
 const PREFIX: &str = "kept_";
@@ -64,11 +64,11 @@ impl LogDirectory {
     /// Undeletes kept replicas by durably renaming their directories to `<topic>-<partition>`. Unless the disk is full,
     /// their log start offsets are checkpointed first, so that a crash does not bring deleted records back.
     pub fn undelete_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
-        // A crash may have left the offsets of another topic with the same name.
-        self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())?;
-        let mut starts = self.read_log_start_offsets()?;
-        starts.extend(partitions.iter().map(|(name, kept)| (name.clone(), kept.log_start_offset)));
-        match self.write_log_start_offsets(&starts) {
+        // The other offsets are cleared, because a crash may have left those of another topic with the same name.
+        let entry = |start| CheckpointEntry { log_start_offset: Some(start), ..CheckpointEntry::default() };
+        let entries: Vec<_> =
+            partitions.iter().map(|(name, kept)| (name.clone(), entry(kept.log_start_offset))).collect();
+        match self.update_checkpoints(&entries).map(drop) {
             Err(error) if error.is_out_of_space() => {
                 tracing::debug!("log start offsets will be stored with the next checkpoint: {error}")
             }

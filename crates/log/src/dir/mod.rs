@@ -8,6 +8,7 @@ mod generation;
 mod identity_copy;
 mod kept;
 mod meta_properties;
+mod offset_file;
 mod partitions;
 mod position_file;
 mod quarantine;
@@ -16,6 +17,7 @@ mod scrub_file;
 mod survey;
 mod syncing;
 
+pub use checkpoints::CheckpointEntry;
 pub use clean_shutdown::CleanShutdown;
 pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
@@ -77,8 +79,8 @@ impl From<StorageError> for DirectoryError {
 pub struct LogDirectory {
     fs: Arc<dyn FileSystem>,
     path: PathBuf,
-    /// Serializes read-modify-write cycles on the checkpoint files.
-    checkpoints: Mutex<()>,
+    /// The content of the checkpoint files. Empty until the first change.
+    checkpoints: Mutex<Vec<offset_file::OffsetFile>>,
     /// Handles for syncing the directory's whole file system, one for each thread that may sync concurrently. Threads
     /// cannot share a handle, because it reports a failure to only one caller.
     volumes: [Mutex<Arc<dyn Volume>>; 2],
@@ -111,7 +113,7 @@ impl LogDirectory {
         let open_volume = || fs.open_volume(&path).context("open", &path);
         let volumes = [open_volume()?, open_volume()?];
         Ok(LogDirectory {
-            checkpoints: Mutex::new(()),
+            checkpoints: Mutex::default(),
             sync_parallelism: volumes[0].sync_parallelism(),
             volumes: volumes.map(Mutex::new),
             has_volume_failed: AtomicBool::new(false),

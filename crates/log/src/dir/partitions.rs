@@ -1,8 +1,10 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use raftsman_types::{TopicId, TopicPartition, validate_topic_name};
 
+use super::syncing::in_parallel;
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::remove_if_exists;
 use crate::error::{IoContext, LogError};
@@ -14,6 +16,8 @@ pub(super) const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
 /// The longest name that common file systems allow.
 const MAX_NAME_BYTES: usize = 255;
+/// How many topic ids a thread has to read to be worth starting.
+const MIN_PARTITIONS_PER_THREAD: usize = 256;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionDirectory {
@@ -29,24 +33,33 @@ pub struct PartitionDirectory {
 impl LogDirectory {
     /// Returns the partitions in the directory, ordered by name, without the metadata log of the controllers.
     pub fn partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
-        self.partitions_named(partition_of)
+        self.partitions_named(|_| true, partition_of)
     }
 
     /// Returns the future replicas, ordered by name: copies of partitions that were moving here from another log
     /// directory.
     pub fn future_partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
-        self.partitions_named(|entry| future_of(&entry.name).filter(|_| entry.may_be_directory()))
+        self.partitions_named(
+            |name| name.ends_with(FUTURE_SUFFIX),
+            |entry| future_of(&entry.name).filter(|_| entry.may_be_directory()),
+        )
     }
 
     fn partitions_named(
         &self,
-        partition_of: impl Fn(&DirectoryEntry) -> Option<TopicPartition>,
+        is_wanted: fn(&str) -> bool,
+        partition_of: fn(&DirectoryEntry) -> Option<TopicPartition>,
     ) -> Result<Vec<PartitionDirectory>, DirectoryError> {
+        let entries = self.fs.list_matching(&self.path, is_wanted).context("list", &self.path)?;
+        let locate = |entry| Some((partition_of(entry)?, self.path.join(&entry.name), OnceLock::new()));
+        let found: Vec<_> = entries.iter().filter_map(locate).collect();
+        let threads = self.sync_parallelism.min(1 + found.len() / MIN_PARTITIONS_PER_THREAD);
+        in_parallel(&found, threads, |(_, path, topic_id)| {
+            topic_id.get_or_init(|| read_topic_id(&*self.fs, path));
+        });
         let mut partitions = Vec::new();
-        for entry in self.fs.list(&self.path).context("list", &self.path)? {
-            let Some(TopicPartition { topic, partition }) = partition_of(&entry) else { continue };
-            let path = self.path.join(&entry.name);
-            let (topic_id, malformed) = match read_topic_id(&*self.fs, &path) {
+        for (TopicPartition { topic, partition }, path, topic_id) in found {
+            let (topic_id, malformed) = match topic_id.into_inner().expect("every topic id was read") {
                 Ok(topic_id) => (topic_id, None),
                 Err(error @ LogError::MalformedFile { .. }) => (None, Some(error.to_string())),
                 Err(error) => return Err(error.into()),
@@ -58,8 +71,15 @@ impl LogDirectory {
 
     /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions.
     pub fn any_partition(&self) -> Result<Option<String>, DirectoryError> {
-        let entries = self.fs.list(&self.path).context("list", &self.path)?;
-        Ok(entries.into_iter().find(|entry| partition_of(entry).is_some()).map(|entry| entry.name))
+        // Each listed entry costs a system call, so the topics' first partitions are tried before all others.
+        let filters: [fn(&str) -> bool; 2] = [|name| name.ends_with("-0"), |_| true];
+        for is_wanted in filters {
+            let entries = self.fs.list_matching(&self.path, is_wanted).context("list", &self.path)?;
+            if let Some(entry) = entries.into_iter().find(|entry| partition_of(entry).is_some()) {
+                return Ok(Some(entry.name));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the path of a partition's directory, whether it exists or not.
@@ -110,7 +130,7 @@ impl LogDirectory {
 
     /// Renames the directories of deleted partitions to `<topic>-<partition>.<id>-delete` durably, and
     /// removes the partitions from the checkpoint files. Their logs must be closed or dropped. Returns
-    /// the new paths, for [`remove_retired`](LogDirectory::remove_retired). Each call reads and writes
+    /// the new paths, for [`remove_retired`](LogDirectory::remove_retired). Each call syncs
     /// the checkpoint files, so pass all partitions in one call.
     pub fn retire_partitions(&self, directories: &[PathBuf]) -> Result<Vec<PathBuf>, DirectoryError> {
         self.set_aside(directories, DELETE_SUFFIX)
@@ -171,9 +191,8 @@ impl LogDirectory {
     /// Returns the directories of deleted partitions that still have to be removed, including those kept for an
     /// undelete.
     pub fn retired_partitions(&self) -> Result<Vec<PathBuf>, DirectoryError> {
-        let entries = self.fs.list(&self.path).context("list", &self.path)?;
-        let retired =
-            entries.into_iter().filter(|entry| entry.may_be_directory() && entry.name.ends_with(DELETE_SUFFIX));
+        let entries = self.fs.list_matching(&self.path, |name| name.ends_with(DELETE_SUFFIX));
+        let retired = entries.context("list", &self.path)?.into_iter().filter(DirectoryEntry::may_be_directory);
         Ok(retired.map(|entry| self.path.join(entry.name)).collect())
     }
 

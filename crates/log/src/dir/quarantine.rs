@@ -75,7 +75,7 @@ impl LogDirectory {
 
     /// Lists the quarantine directories, ordered by name.
     pub fn quarantined(&self) -> Result<Vec<Quarantined>, DirectoryError> {
-        let entries = self.fs.list(&self.path).context("list", &self.path)?;
+        let entries = self.fs.list_matching(&self.path, |name| name.ends_with(SUFFIX)).context("list", &self.path)?;
         let directories = entries.iter().filter(|entry| entry.is_directory);
         Ok(directories.filter_map(|entry| Quarantined::of_name(&entry.name)).collect())
     }

@@ -47,8 +47,8 @@ impl FileSystem for BoundedFs {
         self.inner.create_directories(path)
     }
 
-    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.with_descriptor_retry(|| self.inner.list(path))
+    fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>> {
+        self.with_descriptor_retry(|| self.inner.list_matching(path, is_wanted))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {

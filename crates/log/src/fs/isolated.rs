@@ -7,7 +7,7 @@ use bytes::Bytes;
 use raftsman_types::WallTime;
 
 use super::io_threads::Latency::{self, Short, Unbounded};
-use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Volume, VolumeSpace};
+use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenMode, Volume, VolumeSpace, ZeroCopyFile};
 
 /// The alignment that [`OpenMode::Direct`] needs.
 const BLOCK_BYTES: usize = 4096;
@@ -51,8 +51,8 @@ impl FileSystem for IsolatedFs {
         self.run(Short, path, |fs, path| fs.create_directories(path))
     }
 
-    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.run(Unbounded, path, |fs, path| fs.list(path))
+    fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>> {
+        self.run(Unbounded, path, move |fs, path| fs.list_matching(path, is_wanted))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -163,6 +163,14 @@ impl File for IsolatedFile {
 
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
         self.run(Short, move |file| file.load(offset, length))
+    }
+
+    fn zero_copy(&self) -> Option<&ZeroCopyFile> {
+        self.inner.zero_copy()
+    }
+
+    fn detach_page(&self, position: u64) -> io::Result<()> {
+        self.run(Short, move |file| file.detach_page(position))
     }
 
     fn bypass_cache(&self) {

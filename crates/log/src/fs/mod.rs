@@ -7,21 +7,26 @@ mod dont_cache;
 mod io_threads;
 mod isolated;
 mod links;
+mod listed;
 mod lock;
 mod open_files;
 mod platform;
 mod read_window;
 mod real;
 mod volume;
+mod zero_copy;
 
 pub use bounded::BoundedFs;
 pub use io_threads::IoThreads;
 pub use isolated::IsolatedFs;
 pub use links::{DanglingLink, Link};
+pub(crate) use listed::ListedFs;
 pub(crate) use lock::is_locked;
 pub use open_files::OpenFiles;
 pub(crate) use open_files::SegmentFile;
 pub use real::RealFs;
+pub(crate) use zero_copy::{MIN_PINNED_BYTES, PinnedBatches};
+pub use zero_copy::{ZeroCopy, ZeroCopyFile};
 
 use std::fmt;
 use std::io;
@@ -105,7 +110,12 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     ///
     /// # Errors
     /// `NotFound` if it does not exist.
-    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>>;
+    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.list_matching(path, |_| true)
+    }
+
+    /// Like [`FileSystem::list`], but only for the wanted names. Other entries cost no system call.
+    fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>>;
 
     /// Renames a file or directory. A file replaces any existing file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
@@ -188,6 +198,17 @@ pub trait File: Send + Sync + fmt::Debug {
     /// Loads a range into the page cache, blocking until it is loaded.
     fn load(&self, offset: u64, length: usize) -> io::Result<()> {
         read_and_discard(self, offset, length)
+    }
+
+    /// Returns the file's support for zero-copy reads, whose methods do not wait for the disk.
+    fn zero_copy(&self) -> Option<&ZeroCopyFile> {
+        None
+    }
+
+    /// Removes the page at `position` from the page cache, even if a pipe or socket references it. Otherwise a
+    /// truncation at `position` would zero the rest of that page, and later appends would overwrite it.
+    fn detach_page(&self, _position: u64) -> io::Result<()> {
+        Ok(())
     }
 
     /// Bypasses the page cache for later reads, if supported. Use only for sequential reads of data written before this

@@ -15,7 +15,7 @@ use super::lock::RealLock;
 use super::platform::{NATIVE, Platform, Portable};
 use super::read_window::ReadWindow;
 use super::volume::{Devices, RealVolume};
-use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
+use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace, ZeroCopy, ZeroCopyFile};
 
 /// The real file system. Each log directory has its own instance, because an instance caches which features the
 /// directory's file system supports. Clones share this state.
@@ -24,6 +24,7 @@ pub struct RealFs {
     platform: &'static dyn Platform,
     dont_cache: Arc<DontCache>,
     devices: Arc<Devices>,
+    zero_copy: Arc<ZeroCopy>,
 }
 
 /// The minimum size of a write that uses `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If readers
@@ -37,13 +38,13 @@ const PAGE_BYTES: u64 = 4096;
 const MAX_SLICES: usize = 1024;
 
 #[derive(Debug)]
-struct RealFile {
-    file: fs::File,
+pub(super) struct RealFile {
+    pub(super) file: fs::File,
     is_direct: bool,
     /// The readahead buffer, which is set only if reads bypass the page cache.
     window: OnceLock<Box<Mutex<ReadWindow>>>,
-    caches_writes: AtomicBool,
-    platform: &'static dyn Platform,
+    pub(super) caches_writes: AtomicBool,
+    pub(super) platform: &'static dyn Platform,
     dont_cache: Arc<DontCache>,
 }
 
@@ -57,9 +58,13 @@ impl RealFs {
         RealFs::on(&Portable)
     }
 
+    pub fn with_zero_copy(self, zero_copy: Arc<ZeroCopy>) -> RealFs {
+        RealFs { zero_copy, ..self }
+    }
+
     fn on(platform: &'static dyn Platform) -> RealFs {
         let dont_cache = DontCache::by(move |file, slices, offset| platform.write_uncached(file, slices, offset));
-        RealFs { platform, dont_cache: Arc::new(dont_cache), devices: Arc::default() }
+        RealFs { platform, dont_cache: Arc::new(dont_cache), devices: Arc::default(), zero_copy: Arc::default() }
     }
 }
 
@@ -90,25 +95,29 @@ impl FileSystem for RealFs {
             self.devices.record(&file.metadata()?);
         }
         let is_direct = mode == OpenMode::Direct && self.platform.set_direct(&file, true);
-        Ok(Arc::new(RealFile {
+        let file = RealFile {
             file,
             is_direct,
             window: OnceLock::new(),
             caches_writes: AtomicBool::new(false),
             platform: self.platform,
             dont_cache: Arc::clone(&self.dont_cache),
-        }))
+        };
+        if self.zero_copy.is_enabled() && path.extension().is_some_and(|extension| extension == "log") {
+            return Ok(Arc::new(ZeroCopyFile::new(file, Arc::clone(&self.zero_copy))));
+        }
+        Ok(Arc::new(file))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
         check_link(path, fs::create_dir_all(path))
     }
 
-    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+    fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>> {
         let mut entries = Vec::new();
         for entry in check_link(path, fs::read_dir(path))? {
             let entry = entry?;
-            let Ok(name) = entry.file_name().into_string() else { continue };
+            let Some(name) = entry.file_name().into_string().ok().filter(|name| is_wanted(name)) else { continue };
             let metadata = match entry.metadata() {
                 Ok(metadata) => metadata,
                 // The entry was removed after the directory was listed.

@@ -33,7 +33,7 @@ impl Generation {
             let (number, salt) = name.strip_prefix(NAME_PREFIX)?.split_once('-')?;
             Some(Generation { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? })
         };
-        let entries = fs.list(directory).context("list", directory)?;
+        let entries = fs.list_matching(directory, |name| name.starts_with(NAME_PREFIX)).context("list", directory)?;
         let is_its_name = |generation: &Generation, name: &str| generation.path(directory).ends_with(name);
         let found = entries
             .iter()

@@ -19,12 +19,14 @@ impl LogOpening {
     /// Opens a log that may be corrupt, so that it can be repaired from other replicas. Unlike in [`open`](Self::open),
     /// corrupt segments are accepted and listed by [`Log::incomplete_segments`]. A log that has lost its last batches
     /// still fails to open: they may never have been replicated, so the replica must not claim them in an election.
-    /// Valid batches after a torn write are saved in the new directory `quarantine`.
+    /// Valid batches after a torn write are saved in the new directory `quarantine`. The topic id must be the one that
+    /// `LogDirectory::partitions` has found, and is not read again.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open_for_repair(self, report: &dyn Fn(OpeningWork), quarantine: &Path) -> Result<(Log, Recovery), LogError> {
-        self.open_corrupt(report, Some(quarantine), false)
+        let keeping = Keeping { truncated_in: Some(quarantine), topic_id: true, ..Keeping::default() };
+        self.open_corrupt(report, keeping, false)
     }
 
     /// Like [`open_for_repair`](Self::open_for_repair), but also opens a log that has lost its last batches, using the
@@ -33,20 +35,20 @@ impl LogOpening {
     /// # Errors
     /// As for [`Log::open_unsynced`].
     pub fn open_incomplete(self) -> Result<(Log, Recovery), LogError> {
-        self.open_corrupt(&|_| (), None, true)
+        self.open_corrupt(&|_| (), Keeping::default(), true)
     }
 
     fn open_corrupt(
         self,
         report: &dyn Fn(OpeningWork),
-        truncated_in: Option<&Path>,
+        keeping: Keeping<'_>,
         may_lose_end: bool,
     ) -> Result<(Log, Recovery), LogError> {
         let storage = LogStorage::new(self.fs.clone(), self.directory.as_path());
-        let keeping = Keeping { corrupt_segments: false, written_batches: true, truncated_in };
+        let keeping = Keeping { written_batches: true, ..keeping };
         let mut opened = self.clone().open_keeping(report, keeping);
         let Err(LogError::CorruptBelowRecoveryPoint { recovery_point, .. }) = opened else { return opened };
-        let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, truncated_in)?;
+        let (end, is_intact) = end_of_log(&storage, self.recovery_point, recovery_point, keeping.truncated_in)?;
         if !is_intact && !may_lose_end {
             return opened;
         }

@@ -83,7 +83,10 @@ fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) ->
     let upto = loaded.scanned_from.unwrap_or(loaded.log_end_offset);
     let first = loaded.segments.first().map_or(0, |first| first.base_offset);
     let starts = stored.entries().iter().map(|entry| entry.start_offset);
-    for offset in starts.flat_map(|start| [start - 1, start]).chain([first, upto - 1]) {
+    let mut offsets: Vec<_> = starts.flat_map(|start| [start - 1, start]).chain([first, upto - 1]).collect();
+    offsets.sort_unstable();
+    offsets.dedup();
+    for offset in offsets {
         let i = loaded.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
         let Some(segment) = loaded.segments.get(i).filter(|_| (first..upto).contains(&offset)) else { continue };
         if !agrees_at(storage, stored, segment, offset)? {

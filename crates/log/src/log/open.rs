@@ -8,8 +8,8 @@ use raftsman_types::{Offset, TopicId, WallTime};
 use super::conversion::{Converter, MAX_SEGMENT_BYTES};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
-    CAP_NAME, Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path,
-    snapshots_among, topic_id_path, write_caps, write_first_caps, write_topic_id,
+    Caps, base_offset_of, cap_path, is_replica_file, read_caps, read_topic_id, snapshot_path, snapshots_among,
+    topic_id_path, write_caps, write_first_caps, write_topic_id,
 };
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
 use super::swap_recovery::finish_swaps;
@@ -19,7 +19,7 @@ use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::{EPOCH_FILE_NAME, EpochFile};
 use crate::error::{IoContext, LogError, StorageError};
-use crate::fs::{DirectoryEntry, FileSystem, Link, OpenMode};
+use crate::fs::{DirectoryEntry, FileSystem, Link, ListedFs, OpenMode};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -162,8 +162,7 @@ impl Log {
         keeping: Keeping<'_>,
     ) -> Result<(Log, Recovery), LogError> {
         let LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark, now } = opening;
-        let storage = LogStorage::new(fs, directory);
-        let clean_shutdown = shutdown == PreviousShutdown::Clean;
+        let mut storage = LogStorage::new(Arc::clone(&fs), directory);
         let entries = match storage.fs.list(&storage.directory) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 return Ok((create(storage, topic_id, config, now)?, Recovery::default()));
@@ -171,23 +170,23 @@ impl Log {
             listed => listed.context("list", &storage.directory)?,
         };
         let shutdown = check_links(&storage, &entries, shutdown)?;
-        // Check the directory listing first. This saves a system call for each of the many logs opened at startup.
-        let mut caps = if entries.iter().any(|entry| entry.name == CAP_NAME) { read_caps(&storage)? } else { None };
+        storage.fs = Arc::new(ListedFs::new(Arc::clone(&fs), Arc::clone(&storage.directory), entries.clone()));
+        let mut caps = read_caps(&storage)?;
         let checkpointed = recovery_point;
         let recovery_point = recovery_point.min(caps.map_or(Offset::MAX, |caps| caps.recovery_point));
         let entries = finish_swaps(&storage, entries, recovery_point)?;
         let files = list_segments(&storage, &entries, recovery_point)?;
-        let stored_id = read_topic_id(&*storage.fs, &storage.directory)?;
+        let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
         if stored_id.is_none() && files.values().all(|length| *length == 0) {
             // The log was never used: a crash came before its first flush.
-            return Ok((create(storage, topic_id, config, now)?, Recovery::default()));
+            return Ok((create(LogStorage::new(fs, storage.directory), topic_id, config, now)?, Recovery::default()));
         }
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
         let loader = SegmentLoader {
             storage: &storage,
             config: &config,
-            clean_shutdown,
+            clean_shutdown: shutdown == PreviousShutdown::Clean,
             recovery_point,
             checkpointed,
             now,
@@ -223,6 +222,7 @@ impl Log {
         log.restore_producers(snapshots_among(&entries))?;
         // Close the files, because startup opens many logs and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
+        log.storage.fs = fs;
         Ok((log, recovery))
     }
 

@@ -21,7 +21,7 @@ use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_s
 use crate::storage::LogStorage;
 
 /// The file that overrides a log's stale checkpoint entries after it is created or truncated; see [`Caps`].
-pub(super) const CAP_NAME: &str = "recovery-point-cap";
+const CAP_NAME: &str = "recovery-point-cap";
 const TOPIC_ID_NAME: &str = "partition.metadata";
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// The suffix of an empty marker file that records, across restarts, that a segment is corrupt.

@@ -61,6 +61,8 @@ pub(super) struct Keeping<'a> {
     pub(super) written_batches: bool,
     /// The quarantine directory in which recovery saves valid batches before it truncates them. Created on demand.
     pub(super) truncated_in: Option<&'a Path>,
+    /// Whether the given topic id is kept without a check, because the caller has just read it from the log.
+    pub(super) topic_id: bool,
 }
 
 /// The result of reading a segment batch by batch.

@@ -150,7 +150,7 @@ impl Log {
         };
         let newest = snapshots.iter().rfind(|offset| **offset <= end).copied();
         for offset in snapshots {
-            let is_base = self.segments.iter().any(|segment| segment.base_offset == offset);
+            let is_base = self.segments.binary_search_by_key(&offset, |segment| segment.base_offset).is_ok();
             if offset > end || (!is_base && Some(offset) != newest) {
                 remove_snapshot(&self.storage, offset)?;
             }
@@ -216,20 +216,15 @@ impl Log {
     }
 
     /// Retries writing a producer snapshot after a transient error. This runs at the start of a flush, which syncs the
-    /// file. After another transient error, the snapshot stays pending for the next flush.
+    /// file. Another error fails the flush: without the snapshot, a restarted log would accept duplicates.
     pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
         let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
         let path = snapshot_path(&self.storage, *offset);
-        match write_renamed(&*self.storage.fs, &path, snapshot, false) {
-            Err(error) if error.is_transient() => Ok(()),
-            Err(error) => Err(error),
-            Ok(()) => {
-                self.deferred_snapshot = None;
-                self.unsynced_side_files.push(path);
-                self.names_changed += 1;
-                Ok(())
-            }
-        }
+        write_renamed(&*self.storage.fs, &path, snapshot, false)?;
+        self.deferred_snapshot = None;
+        self.unsynced_side_files.push(path);
+        self.names_changed += 1;
+        Ok(())
     }
 
     /// Marks a segment's transaction index for rebuilding if it does not match the checksum in the producer snapshot at
@@ -268,7 +263,7 @@ impl Log {
             if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
             }
-            let aborted = match is_without_producers {
+            let aborted = match is_without_producers || from >= self.log_end_offset {
                 true => Vec::new(),
                 false => self.replay_segment(i, from)?,
             };

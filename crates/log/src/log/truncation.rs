@@ -198,9 +198,10 @@ impl Log {
         if any { self.storage.sync_directory() } else { Ok(()) }
     }
 
-    /// Durably writes `recovery-point-cap`, which caps this log's checkpointed offsets. An existing cap on the log
-    /// start offset is never raised.
+    /// Durably writes `recovery-point-cap`, which caps this log's checkpointed offsets. An existing cap is never
+    /// raised, because the checkpoint files still describe the records that were removed first.
     fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
+        let recovery_point = self.caps.map_or(recovery_point, |earlier| earlier.recovery_point.min(recovery_point));
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
         let caps = Caps { recovery_point, log_start };
         write_caps_unsynced(&self.storage, caps)?;

@@ -192,12 +192,12 @@ impl FileSystem for MemoryFs {
         state.directory(id).map(|_| ())
     }
 
-    fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+    fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>> {
         let mut state = self.state();
         state.check_power()?;
         drop(state.handle(path)?);
         let directory = state.directory(state.find(path)?)?;
-        let entries = directory.iter().map(|(name, id)| {
+        let entries = directory.iter().filter(|(name, _)| is_wanted(name)).map(|(name, id)| {
             let (is_directory, length) = match state.inodes.get(id) {
                 Some(Inode::File(content)) => (false, content.current.len() as u64),
                 _ => (true, 0),

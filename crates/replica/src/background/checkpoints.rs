@@ -1,196 +1,126 @@
-//! Writes the checkpoint files of a log directory.
+//! Writes replicas' offsets to the checkpoint files of their log directories. Only the first checkpoint, the last one,
+//! and one after an error visit all replicas.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use raftsman_log::dir::DirectoryError;
-use raftsman_types::{MonotonicTime, TopicPartition};
+use raftsman_log::dir::{CheckpointEntry, DirectoryError};
+use raftsman_types::TopicPartition;
 
-use crate::disk::directory::CheckpointedOffsets;
 use crate::manager::Replicas;
 use crate::partition::Partition;
-use crate::partition::core::{Core, Directory};
+use crate::partition::core::Directory;
 
-/// Rate-limits [`EarlyCheckpoints`]: the pause after one is this duration times the broker's number of replicas.
-const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
+type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
 
-/// Writes checkpoints ahead of the regular interval when replicas receive their first records. A checkpoint
-/// visits all replicas, so the pause between early checkpoints grows with the number of replicas.
-pub(crate) struct EarlyCheckpoints {
-    directories: Vec<Arc<Directory>>,
-    not_before: MonotonicTime,
+/// Checkpoints all offsets of these replicas, and repeats checkpoints that have failed.
+pub(crate) fn checkpoint_replicas(inner: &Replicas, replicas: &[Arc<Partition>]) {
+    let step: Step = |inner, directory, replicas| write_offsets(inner, directory, replicas, false);
+    inner.directories.iter().for_each(|directory| run_step(inner, directory, replicas, step));
 }
 
-impl EarlyCheckpoints {
-    pub fn new(now: MonotonicTime) -> EarlyCheckpoints {
-        EarlyCheckpoints { directories: Vec::new(), not_before: now }
-    }
-
-    pub fn request(&mut self, directory: Arc<Directory>) {
-        if !self.directories.iter().any(|known| Arc::ptr_eq(known, &directory)) {
-            self.directories.push(directory);
-        }
-    }
-
-    pub fn due_at(&self) -> Option<MonotonicTime> {
-        (!self.directories.is_empty()).then_some(self.not_before)
-    }
-
-    pub fn write_due(&mut self, inner: &Replicas) {
-        let now = inner.core.now();
-        if self.due_at().is_some_and(|due| due <= now) {
-            let replicas = checkpoint_directories(inner, &std::mem::take(&mut self.directories));
-            self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas).unwrap_or(u32::MAX);
-        }
-    }
+/// Checkpoints only the log start offsets of these replicas, so that DeleteRecords waits for a single file.
+pub(crate) fn checkpoint_log_starts(inner: &Replicas, replicas: &[Arc<Partition>]) {
+    inner.directories.iter().for_each(|directory| run_step(inner, directory, replicas, write_log_starts));
 }
 
-/// Writes the checkpoint files of these directories. Returns the number of replicas visited.
-pub(crate) fn checkpoint_directories(inner: &Replicas, directories: &[Arc<Directory>]) -> usize {
-    let _exclusive = inner.checkpointing.lock();
-    let replicas = inner.replicas_and_copies();
-    directories.iter().for_each(|directory| write_in(inner, directory, &replicas, write_checkpoints));
-    replicas.len()
+/// Merges the change logs into a directory's checkpoint files, and rewrites corrupt files.
+pub(crate) fn consolidate_checkpoints(inner: &Replicas, directory: &Arc<Directory>) {
+    run_step(inner, directory, &[], |_, directory, _| directory.files.consolidate_checkpoints());
 }
 
-/// Checkpoints only the log start offsets of these replicas, so that DeleteRecords does not visit
-/// all others.
-pub(crate) fn checkpoint_log_starts(inner: &Replicas, replicas: Vec<Arc<Partition>>) {
-    if replicas.is_empty() {
-        return;
-    }
-    let _exclusive = inner.checkpointing.lock();
-    let mut by_directory = vec![Vec::new(); inner.directories.len()];
-    for replica in replicas {
-        let directory = replica.directory();
-        if let Some(index) = inner.directories.iter().position(|known| Arc::ptr_eq(known, directory)) {
-            by_directory[index].push(Arc::clone(&replica));
-        }
-    }
-    for (directory, replicas) in inner.directories.iter().zip(by_directory).filter(|(_, it)| !it.is_empty()) {
-        write_in(inner, directory, &replicas, write_log_starts);
-    }
+/// Leaves complete checkpoint files at shutdown, which Kafka and earlier releases can read.
+pub(crate) fn write_last_checkpoint(inner: &Replicas, directory: &Arc<Directory>) {
+    run_step(inner, directory, &[], |inner, directory, _| write_offsets(inner, directory, &[], true));
+    consolidate_checkpoints(inner, directory);
 }
 
-type WriteFiles = fn(&Arc<Directory>, &[Arc<Partition>], &Core);
-
-fn write_in(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partition>], write: WriteFiles) {
-    directory.disk.set_checkpoint_since(Some(inner.core.now()));
-    write(directory, replicas, &inner.core);
-    directory.disk.set_checkpoint_since(None);
-}
-
-/// Whether a checkpoint file that this process wrote is missing or corrupt. The next checkpoint then writes all
-/// checkpoint files.
-pub(crate) fn find_corrupt_checkpoints(directory: &Arc<Directory>, core: &Core) -> bool {
-    let mut last = directory.checkpointed.lock();
-    if last.is_none() || directory.is_offline() {
-        return false;
-    }
-    match directory.files.has_intact_checkpoints() {
-        Ok(true) => {}
-        Ok(false) => {
-            tracing::warn!(directory = %directory.path.display(), "rewriting a missing or corrupt checkpoint file");
-            *last = None;
-        }
-        Err(error) => directory.write_failed(core, &error),
-    }
-    last.is_none()
-}
-
-/// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
-pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
-    // Clear the flag first, so that a request that arrives too late for this checkpoint queues another one.
-    directory.checkpoint_queued.store(false, Ordering::Release);
-    let mut offsets = CheckpointedOffsets::default();
-    let mut checkpoints = Vec::new();
-    for replica in replicas.iter().filter(|r| Arc::ptr_eq(r.directory(), directory)) {
-        if let Some(checkpoint) = replica.checkpoint() {
-            checkpoints.push((replica, checkpoint));
-            let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
-            offsets.recovery_points.insert(name.clone(), checkpoint.recovery_point);
-            if checkpoint.log_start_offset > 0 {
-                offsets.log_starts.insert(name.clone(), checkpoint.log_start_offset);
-            }
-            if checkpoint.compacted_upto > 0 {
-                offsets.compacted.insert(name.clone(), checkpoint.compacted_upto);
-            }
-            offsets.high_watermarks.insert(name, checkpoint.high_watermark);
-        }
-    }
-    let mut unopened = directory.unopened.lock();
-    // Drop the recovery point of an unopened replica once a new replica with the same name exists.
-    unopened.retain(|name, _| !offsets.recovery_points.contains_key(name));
-    offsets.recovery_points.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), *recovery_point)));
-    drop(unopened);
+/// Runs `step` for those of the replicas that are in `directory`.
+fn run_step(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partition>], step: Step) {
     if directory.is_offline() {
         return;
     }
-    let mut last = directory.checkpointed.lock();
-    if last.as_ref() != Some(&offsets) {
-        // After a failure, the next interval tries again. Nothing is lost: with the older files,
-        // recovery after a crash only has more to check.
-        if let Err(error) = write_changed(directory, &offsets, last.as_ref()) {
-            core.activity.note();
-            return directory.write_failed(core, &error);
-        }
-        *last = Some(offsets);
+    let _exclusive = inner.checkpointing.lock();
+    directory.disk.set_checkpoint_since(Some(inner.core.now()));
+    let replicas: Vec<_> = replicas.iter().filter(|replica| replica.is_online_in(directory)).cloned().collect();
+    if let Err(error) = step(inner, directory, &replicas) {
+        // The next interval tries again. Nothing is lost: with the older files, recovery after a crash only has more
+        // to check.
+        directory.needs_full_checkpoint.store(true, Ordering::Release);
+        directory.write_failed(&inner.core, &error);
     }
-    drop(last);
-    for (replica, checkpoint) in checkpoints {
-        replica.checkpointed(checkpoint);
-    }
+    directory.disk.set_checkpoint_since(None);
 }
 
-/// Changes these replicas' entries in `log-start-offset-checkpoint`, and keeps the others as they
-/// were last written.
-fn write_log_starts(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
+fn write_offsets(
+    inner: &Replicas,
+    directory: &Arc<Directory>,
+    replicas: &[Arc<Partition>],
+    at_shutdown: bool,
+) -> Result<(), DirectoryError> {
+    let is_full = directory.needs_full_checkpoint.swap(false, Ordering::AcqRel) || at_shutdown;
+    let all = is_full.then(|| inner.replicas_and_copies());
+    let here = all.as_deref().unwrap_or(replicas).iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory));
+    let checkpoints: Vec<_> = here.filter_map(|replica| Some((replica, replica.checkpoint()?))).collect();
+    let mut entries: Vec<_> = checkpoints.iter().map(|(replica, it)| (name_of(replica), it.entry())).collect();
+    let mut unopened = directory.unopened.lock();
+    // Drop the recovery point of an unopened replica once a new replica with the same name exists.
+    for (name, _) in &entries {
+        unopened.remove(name);
+    }
+    if is_full {
+        let entry = |offset| CheckpointEntry { recovery_point: Some(offset), ..CheckpointEntry::default() };
+        entries.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), entry(*recovery_point))));
+    }
+    drop(unopened);
+    // The entries of a directory that has just failed are incomplete.
+    if directory.is_offline() {
+        return Ok(());
+    }
+    let files = &directory.files;
+    let has_new_records =
+        if is_full { files.write_checkpoints(&entries)? } else { files.update_checkpoints(&entries)? };
+    if has_new_records {
+        directory.generation.advance(files)?;
+    }
+    for (replica, checkpoint) in checkpoints {
+        replica.checkpointed(checkpoint, at_shutdown);
+        detect_removal(directory, replica);
+    }
+    Ok(())
+}
+
+fn write_log_starts(
+    _: &Replicas,
+    directory: &Arc<Directory>,
+    replicas: &[Arc<Partition>],
+) -> Result<(), DirectoryError> {
     let mut starts = Vec::new();
     for replica in replicas {
         match replica.start_to_checkpoint(directory) {
             Some(start) => starts.push((replica, start)),
-            None => replica.directory().queue_checkpoint(core),
+            None => replica.queue_checkpoint(),
         }
     }
-    if starts.is_empty() || directory.is_offline() {
-        return;
+    if starts.is_empty() {
+        return Ok(());
     }
-    let mut last = directory.checkpointed.lock();
-    let Some(offsets) = &mut *last else { return directory.queue_checkpoint(core) };
-    for (replica, (start, _)) in &starts {
-        let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
-        offsets.log_starts.insert(name, *start);
-    }
-    if let Err(error) = directory.files.write_log_start_offsets(&offsets.log_starts) {
-        // Forget what was written, so that the next periodic checkpoint rewrites all files.
-        *last = None;
-        core.activity.note();
-        return directory.write_failed(core, &error);
-    }
-    drop(last);
-    starts.into_iter().for_each(|(replica, start)| replica.on_start_checkpointed(directory, start));
-}
-
-/// Writes the files whose content has changed.
-fn write_changed(
-    directory: &Directory,
-    now: &CheckpointedOffsets,
-    last: Option<&CheckpointedOffsets>,
-) -> Result<(), DirectoryError> {
-    let files = &directory.files;
-    if last.is_none_or(|last| last.recovery_points != now.recovery_points) {
-        files.write_recovery_points(&now.recovery_points)?;
-    }
-    if last.is_none_or(|last| last.log_starts != now.log_starts) {
-        files.write_log_start_offsets(&now.log_starts)?;
-    }
-    if last.is_none_or(|last| last.compacted != now.compacted) {
-        files.write_compacted_offsets(&now.compacted)?;
-    }
-    if last.is_none_or(|last| last.high_watermarks != now.high_watermarks) {
-        files.write_high_watermarks(&now.high_watermarks)?;
-        directory.generation.advance(files)?;
+    let entries: Vec<_> = starts.iter().map(|(replica, (start, _))| (name_of(replica), *start)).collect();
+    directory.files.update_log_start_offsets(&entries)?;
+    for (replica, start) in starts {
+        replica.on_start_checkpointed(directory, start);
+        detect_removal(directory, replica);
     }
     Ok(())
+}
+
+/// If a replica was removed during its checkpoint, the files may list it again. A full checkpoint drops the entry.
+fn detect_removal(directory: &Arc<Directory>, replica: &Partition) {
+    if !replica.is_online_in(directory) {
+        directory.needs_full_checkpoint.store(true, Ordering::Release);
+    }
+}
+
+fn name_of(replica: &Partition) -> TopicPartition {
+    TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition }
 }

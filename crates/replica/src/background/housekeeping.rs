@@ -8,10 +8,9 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::background::checkpoints::{
-    EarlyCheckpoints, checkpoint_directories, checkpoint_log_starts, find_corrupt_checkpoints,
-};
+use crate::background::checkpoints::{checkpoint_log_starts, checkpoint_replicas, consolidate_checkpoints};
 use crate::manager::Replicas;
+use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 
 /// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
@@ -24,7 +23,6 @@ const RETENTION_RETRY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
-    early_checkpoints: EarlyCheckpoints,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
     /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
@@ -41,7 +39,6 @@ impl Housekeeping {
         let now = core.now();
         Housekeeping {
             checkpoint_at: now + core.config.checkpoint_interval,
-            early_checkpoints: EarlyCheckpoints::new(now),
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
@@ -53,7 +50,7 @@ impl Housekeeping {
     /// When to wake even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let others = [self.early_checkpoints.due_at(), self.removal_at, self.copy_at, core.incidents.next_due()];
+        let others = [self.removal_at, self.copy_at, core.incidents.next_due()];
         let due = others.into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
@@ -83,12 +80,12 @@ impl Housekeeping {
         for leader in work.leaders {
             leader.tick();
         }
-        if !work.checkpoints.is_empty() {
-            checkpoint_directories(inner, &work.checkpoints);
+        if !work.early_checkpoints.is_empty() {
+            checkpoint_replicas(inner, &work.early_checkpoints);
         }
-        checkpoint_log_starts(inner, work.log_starts);
-        work.first_flushes.into_iter().for_each(|directory| self.early_checkpoints.request(directory));
-        self.early_checkpoints.write_due(inner);
+        if !work.log_starts.is_empty() {
+            checkpoint_log_starts(inner, &work.log_starts);
+        }
         let now = core.now();
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
@@ -96,10 +93,12 @@ impl Housekeeping {
                 directory.check_presence(core);
                 directory.check_space();
             }
-            if core.activity.take() {
-                inner.replicas().iter().for_each(|replica| replica.flush_or_release());
-                checkpoint_directories(inner, &inner.directories);
-            }
+            let active = Partition::take_active(core);
+            // A copy is flushed by its move.
+            let is_current =
+                |it: &&Arc<Partition>| inner.partitions.read().get(&it.at).is_some_and(|own| Arc::ptr_eq(own, it));
+            active.iter().filter(is_current).for_each(|replica| replica.flush_or_release());
+            checkpoint_replicas(inner, &active);
         }
         self.remove_retired(inner);
         if now >= self.retention_at {
@@ -119,7 +118,7 @@ impl Housekeeping {
 }
 
 impl Housekeeping {
-    /// Applies retention and schedules the rewrite of corrupt checkpoint files. Retries soon if deletion is suspended.
+    /// Applies retention and consolidates the checkpoint files. Retries soon if deletion is suspended.
     fn check_retention(&mut self, inner: &Replicas, now: MonotonicTime) {
         let core = &inner.core;
         if core.deletion_permit().is_none() {
@@ -131,9 +130,7 @@ impl Housekeeping {
             partition.apply_retention();
         }
         for directory in inner.directories.iter() {
-            if find_corrupt_checkpoints(directory, core) {
-                directory.queue_checkpoint(core);
-            }
+            consolidate_checkpoints(inner, directory);
         }
     }
 

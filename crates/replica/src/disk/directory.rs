@@ -18,6 +18,7 @@ use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
+use crate::disk::writers::Writers;
 use crate::incidents::{Incident, UNKNOWN_TOPIC};
 use crate::settings::DeletionPermit;
 use crate::{AppendError, ReplicaConfig};
@@ -30,8 +31,6 @@ pub(crate) trait DirectoryOwner: Sized {
     fn now(&self) -> MonotonicTime;
     fn deletion_permit(&self) -> Option<DeletionPermit>;
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
-    /// Writes the checkpoint files at the next housekeeping tick.
-    fn checkpoint_later(&self, directory: Arc<Directory<Self>>);
     /// Schedules the removal of the files in [`Directory::retired`].
     fn replicas_retired(&self);
     /// Reports the failed directory to the controller, and takes the directory's replicas offline on another thread.
@@ -45,6 +44,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// Access to the directory's files, except for those inside partitions.
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<O::Replica>>,
+    pub writers: Writers,
     pub turns: TurnSchedule,
     /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. It stops journal space
     /// from being released, because the journal may have the only copy of their last records.
@@ -53,10 +53,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// Whether a thread is checking that another disk works while this one hangs.
     pub is_compared: AtomicBool,
     pub generation: Generation,
-    /// What the directory's checkpoint files contain, if this process has written them.
-    pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
-    /// Whether the directory's checkpoint files will be written at the next tick.
-    pub checkpoint_queued: AtomicBool,
+    /// Whether the next checkpoint has to cover all replicas: the files may lack some, or list some that are gone.
+    pub needs_full_checkpoint: AtomicBool,
     /// Recovery points of replicas that had been flushed but could not be opened. They stay in the checkpoint file, as
     /// proof for the next startup that these replicas existed.
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
@@ -81,15 +79,6 @@ const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// syncing the whole volume over enough logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
 
-/// The offsets of all replicas in a directory, as written to its checkpoint files.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct CheckpointedOffsets {
-    pub recovery_points: BTreeMap<TopicPartition, Offset>,
-    pub log_starts: BTreeMap<TopicPartition, Offset>,
-    pub high_watermarks: BTreeMap<TopicPartition, Offset>,
-    pub compacted: BTreeMap<TopicPartition, Offset>,
-}
-
 impl<O: DirectoryOwner> Directory<O> {
     pub fn new(id: DirectoryId, files: LogDirectory, generation: u64, owner: &Arc<O>) -> Self {
         Directory {
@@ -98,13 +87,13 @@ impl<O: DirectoryOwner> Directory<O> {
             had_meta_properties: files.has_meta_properties().unwrap_or(true),
             files,
             flushes: FlushQueue::default(),
+            writers: Writers::new(owner.config().io_threads),
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
             disk: DiskWatch::new(owner.config().disk_stall_timeout),
             is_compared: AtomicBool::new(false),
             generation: Generation::new(generation),
-            checkpointed: Mutex::default(),
-            checkpoint_queued: AtomicBool::new(false),
+            needs_full_checkpoint: AtomicBool::new(true),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
             kept: KeptReplicas::default(),
@@ -172,13 +161,6 @@ impl<O: DirectoryOwner> Directory<O> {
     /// Free bytes at the last disk space check, if there was one.
     pub fn free_bytes(&self) -> Option<u64> {
         self.space.free_bytes()
-    }
-
-    /// Schedules writing the checkpoint files, because a caller waits until a new log start would survive a crash.
-    pub fn queue_checkpoint(self: &Arc<Self>, owner: &O) {
-        if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
-            owner.checkpoint_later(Arc::clone(self));
-        }
     }
 
     /// Raises and stores the directory's [`Generation`]. If the disk is full, the generation is unchanged

@@ -176,7 +176,7 @@ impl DirectoryMove {
             // Checkpoint the copy's flushed offset as evidence that the replica existed. If the old directory is lost
             // later, the next startup then knows not to treat the copy as the complete replica.
             self.flush()?;
-            self.copy.directory().queue_checkpoint(core);
+            self.copy.queue_checkpoint();
             moves.announce(&self.copy);
         }
         let image = core.image();

@@ -18,6 +18,7 @@ use crate::partition::isr_queue::IsrQueue;
 use crate::partition::remote::Remote;
 use crate::scrub::Scrubber;
 use crate::settings::{CurrentImage, DeletionPermit};
+use crate::subscriptions::credit::CreditBudget;
 use crate::subscriptions::follower_streams::FollowerStreams;
 use crate::subscriptions::replica::{StreamOwner, TicksStreams};
 use crate::subscriptions::{fetch_stream, send_stream};
@@ -38,13 +39,14 @@ pub(crate) struct Core {
     pub scrubber: Scrubber,
     pub contact: Contact,
     pub followers: FollowerStreams<Core>,
+    pub credit: Arc<CreditBudget>,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub findings: Findings,
     /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the metrics of
     /// `findings`, together with corrupt local segments.
     pub object_findings: Findings,
-    pub activity: Activity,
+    pub activity: Activity<Partition>,
     pub remote: Option<Arc<Remote>>,
     /// The last applied metadata image. It is empty until an image with this broker's registration has arrived.
     image: RwLock<Arc<MetadataImage>>,
@@ -60,6 +62,7 @@ impl Core {
         let contact = Contact::new(clock.monotonic(), config.session_timeout);
         Core {
             remote: config.remote.clone().map(|remote| Arc::new(Remote::new(remote))),
+            credit: CreditBudget::new(config.extra_credit_bytes),
             config,
             link,
             isr_queue: IsrQueue::default(),
@@ -210,10 +213,6 @@ impl DirectoryOwner for Core {
         Core::incident(self, incident, example);
     }
 
-    fn checkpoint_later(&self, directory: Arc<Directory>) {
-        self.housekeeping.add(|work| work.checkpoints.push(directory));
-    }
-
     fn replicas_retired(&self) {
         self.housekeeping.wake();
     }
@@ -274,12 +273,10 @@ pub(crate) struct HousekeepingWork {
     pub send_streams: Vec<Arc<SendStream>>,
     /// Streams to leaders with throttled subscriptions.
     pub streams: Vec<Arc<FetchStream>>,
-    /// Log directories whose checkpoint files have to be written.
-    pub checkpoints: Vec<Arc<Directory>>,
     /// Replicas whose new log start offsets have to be checkpointed.
     pub log_starts: Vec<Arc<Partition>>,
-    /// The log directory of each replica that has flushed its first records.
-    pub first_flushes: Vec<Arc<Directory>>,
+    /// Replicas whose offsets all have to be checkpointed ahead of the interval.
+    pub early_checkpoints: Vec<Arc<Partition>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,
     /// Whether the thread has to compute again when its next work is due.
@@ -292,8 +289,8 @@ impl HousekeepingQueue {
         self.add(|work| work.leaders.push(partition));
     }
 
-    pub fn first_flush(&self, directory: Arc<Directory>) {
-        self.add(|work| work.first_flushes.push(directory));
+    pub fn checkpoint(&self, replica: Arc<Partition>) {
+        self.add(|work| work.early_checkpoints.push(replica));
     }
 
     pub fn diverged(&self, follower: &Arc<Partition>) {
@@ -365,7 +362,7 @@ impl HousekeepingWork {
 
     fn is_empty(&self) -> bool {
         let no_ticks = self.leaders.is_empty() && self.send_streams.is_empty() && self.streams.is_empty();
-        let no_checkpoints = self.checkpoints.is_empty() && self.log_starts.is_empty() && self.first_flushes.is_empty();
+        let no_checkpoints = self.log_starts.is_empty() && self.early_checkpoints.is_empty();
         no_ticks && no_checkpoints && !self.is_woken && !self.is_urgent()
     }
 

@@ -187,12 +187,12 @@ impl Partition {
         }
         match self.is_start_independent(state) {
             true => self.core.housekeeping.log_start(Arc::clone(self)),
-            false => self.directory().queue_checkpoint(&self.core),
+            false => self.queue_checkpoint(),
         }
     }
 
     /// Whether the log start offset can be checkpointed without the other offsets. A log that was
-    /// created or truncated ignores the checkpoint files until the next full checkpoint.
+    /// created or truncated ignores the checkpoint files until all its offsets are checkpointed.
     fn is_start_independent(&self, state: &ReplicaState) -> bool {
         state.availability == Availability::Online
             && !self.is_future()
@@ -200,7 +200,7 @@ impl Partition {
     }
 
     /// Returns the log start offset to checkpoint and the log's generation, or `None` if the
-    /// replica needs a full checkpoint.
+    /// replica's other offsets have to be checkpointed too.
     pub fn start_to_checkpoint(&self, directory: &Arc<Directory>) -> Option<(Offset, u64)> {
         let state = self.state.lock_for_visit();
         (self.is_start_independent(&state) && Arc::ptr_eq(self.directory(), directory))
@@ -215,7 +215,7 @@ impl Partition {
             state.checkpointed_start = start;
             self.update_durable_log_start(&mut state);
         } else {
-            self.directory().queue_checkpoint(&self.core);
+            self.queue_checkpoint();
         }
     }
 
@@ -248,7 +248,7 @@ impl Partition {
             state.durable_log_start = 0;
         }
         if state.log.log_start_offset() > 0 {
-            self.directory().queue_checkpoint(&self.core);
+            self.queue_checkpoint();
         }
         state.readers.wake();
         state.log_start_event()

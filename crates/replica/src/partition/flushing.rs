@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use parking_lot::MutexGuard;
+use raftsman_log::dir::CheckpointEntry;
 use raftsman_log::{FlushTicket, GroupTicket, JournalCommit, JournalTicket, Log, LogError};
 use raftsman_replication::{Durability, FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
@@ -11,13 +12,34 @@ use raftsman_types::{Offset, WallTime};
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::flush_queue::FlushUrgency;
 use crate::disk::log_sync_error;
-use crate::partition::core::Directory;
+use crate::partition::core::{Core, Directory};
+use crate::subscriptions::spread::stream_of;
 use crate::wakes::wake_soon;
 
 /// A replica cannot be flushed, because its log directory has failed.
 pub(crate) struct LogIsOffline;
 
 impl Partition {
+    /// Returns the replicas and copies that were used since the last call. They are ordered by id, so that a simulation
+    /// takes the same steps in every run.
+    pub fn take_active(core: &Core) -> Vec<Arc<Partition>> {
+        let active = std::mem::take(&mut *core.activity.lock());
+        let mut active: Vec<_> = active.iter().filter_map(|replica| replica.upgrade()).collect();
+        active.iter().for_each(|replica| replica.state.mark_idle());
+        active.sort_unstable_by_key(|replica| (replica.at, replica.directory().id));
+        active
+    }
+
+    /// Checkpoints this replica's offsets at the next housekeeping tick.
+    pub fn queue_checkpoint(self: &Arc<Self>) {
+        self.core.housekeeping.checkpoint(Arc::clone(self));
+    }
+
+    /// False once the replica was deleted, closed or moved to another log directory.
+    pub fn is_online_in(&self, directory: &Arc<Directory>) -> bool {
+        Arc::ptr_eq(self.directory(), directory) && self.state.lock_for_visit().availability == Availability::Online
+    }
+
     /// Runs periodic maintenance. If the log was idle since the last call, its files are closed.
     /// Otherwise a flush is queued, regardless of the durability setting, so that crash recovery
     /// has little to check.
@@ -38,9 +60,9 @@ impl Partition {
         if !is_flushed {
             self.queue_flush();
         }
-        let is_released = is_flushed && idle && state.log.release_files();
+        let is_released = is_flushed && idle && state.log.release_cold_files();
         if !is_released || state.log.has_pending_deletions() {
-            self.core.activity.note();
+            self.state.mark_active();
         }
     }
 
@@ -57,16 +79,21 @@ impl Partition {
     }
 
     /// Records that the offsets returned by [`checkpoint`](Partition::checkpoint) are on the disk.
-    pub fn checkpointed(self: &Arc<Self>, checkpoint: Checkpoint) {
+    pub fn checkpointed(self: &Arc<Self>, checkpoint: Checkpoint, at_shutdown: bool) {
         let mut state = self.state.lock_for_visit();
+        // The path of a replica that was removed meanwhile may already belong to a new replica.
+        let owns_path = match state.availability {
+            Availability::Closed => at_shutdown,
+            availability => availability == Availability::Online,
+        };
         // Offsets from before a truncation no longer apply.
-        if state.availability == Availability::Offline || state.log.generation() != checkpoint.generation {
+        if !owns_path || state.log.generation() != checkpoint.generation {
             return;
         }
         let start = checkpoint.log_start_offset;
         let heeded = state.log.accepts_checkpointed_start(start);
         if let Err(error) = state.log.on_recovery_point_checkpointed(checkpoint.recovery_point) {
-            self.core.activity.note();
+            self.state.mark_active();
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
@@ -160,7 +187,7 @@ impl Partition {
         if was_empty && state.log.recovery_point() > 0 {
             // From now on the checkpoint proves that the replica existed, in case its files are
             // lost.
-            self.core.housekeeping.first_flush(Arc::clone(directory));
+            self.queue_checkpoint();
         }
         // A flush that began before a truncation does not advance the flushed offset, so another flush may be needed.
         let left = flushed_offset < state.log.log_end_offset() && state.wants_flush(self.core.wall_time());
@@ -196,11 +223,33 @@ impl Partition {
     ) {
         let flush = state.wants_flush(now);
         let later = !flush && state.log.config().flush_ms != i64::MAX;
+        let writers = self.directory().writers.count();
+        let writes_early = writers > 0 && state.log.request_early_write();
         drop(state);
+        if writes_early && !self.write_queued.swap(true, Ordering::AcqRel) {
+            // A log keeps its writer, because writes to one file cannot run in parallel.
+            let partition = Arc::clone(self);
+            self.directory().writers.queue(stream_of(self.at, writers), Box::new(move || partition.write_early()));
+        }
         if flush {
             self.queue_flush_with(urgency);
         } else if later && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
             self.core.housekeeping.leader(Arc::clone(self));
+        }
+    }
+
+    /// Writes the deferred appends ahead of their flush, without holding the replica's lock.
+    fn write_early(&self) {
+        let state = self.state.lock();
+        self.write_queued.store(false, Ordering::Release);
+        let directory = self.directory();
+        if state.availability != Availability::Online || directory.is_offline() {
+            return;
+        }
+        let Some(write) = state.log.begin_early_write().transpose() else { return };
+        drop(state);
+        if let Err(error) = write.and_then(|write| write()) {
+            directory.log_failed(&self.core, &error);
         }
     }
 
@@ -232,4 +281,15 @@ pub(crate) struct Checkpoint {
     pub compacted_upto: Offset,
     /// The generation of the log that the offsets are from.
     pub generation: u64,
+}
+
+impl Checkpoint {
+    pub fn entry(&self) -> CheckpointEntry {
+        CheckpointEntry {
+            recovery_point: Some(self.recovery_point),
+            log_start_offset: Some(self.log_start_offset).filter(|offset| *offset > 0),
+            compacted_upto: Some(self.compacted_upto).filter(|offset| *offset > 0),
+            high_watermark: Some(self.high_watermark),
+        }
+    }
 }

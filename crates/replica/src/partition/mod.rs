@@ -71,11 +71,12 @@ pub(crate) struct Partition {
     pub traffic: Arc<TopicTraffic>,
     core: Arc<Core>,
     settings: RwLock<Arc<TopicSettings>>,
-    state: WatchedMutex<ReplicaState>,
+    state: WatchedMutex<ReplicaState, Partition>,
     /// Requests that wait for a commit. Kept outside `state`, so that they can be failed even while a blocked
     /// write holds the state's lock.
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
+    write_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
     /// Whether a read has found a corrupt index, which `flush_or_release` then rebuilds. It is
     /// atomic because the reader may already hold the lock on `state`.
@@ -170,7 +171,7 @@ impl Partition {
         }
         let traffic = core.metrics.topic(&topic);
         let activity = core.activity.clone();
-        Arc::new(Partition {
+        let partition = Arc::new_cyclic(|partition| Partition {
             at,
             topic,
             directory: ReplicaDirectory::new(directory),
@@ -202,14 +203,18 @@ impl Partition {
                     held_flushes: None,
                     remote: RemoteState::default(),
                 },
+                partition.clone(),
                 activity,
             ),
             commits: Mutex::default(),
             flush_queued: AtomicBool::new(false),
+            write_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
             has_corrupt_index: AtomicBool::new(false),
             copier: CopierSlot::default(),
-        })
+        });
+        partition.state.mark_active();
+        partition
     }
 
     pub fn directory(&self) -> &Arc<Directory> {
@@ -346,9 +351,13 @@ impl Partition {
     }
 
     /// Writes a follower's buffered records to the log files if `durability` is `Written`. In that mode only written
-    /// records are acked, and no flush may follow that would write them.
+    /// records are acked.
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
+            if state.has_unwritten_records() {
+                // The flush sends the ack, and is repeated until the records are written.
+                self.queue_flush();
+            }
             self.write_out(state);
         }
     }
@@ -392,7 +401,12 @@ impl ReplicaState {
     /// Whether the log should be flushed: acks depend on flushes, the topic's flush settings
     /// require it, or unflushed logs keep too many files open.
     fn wants_flush(&mut self, now: WallTime) -> bool {
-        self.durability() == Durability::Flushed || self.log.flush_is_due(now) || self.log.wants_files_flushed()
+        let is_awaited = self.durability() == Durability::Flushed || self.has_unwritten_records();
+        is_awaited || self.log.flush_is_due(now) || self.log.wants_files_flushed()
+    }
+
+    fn has_unwritten_records(&self) -> bool {
+        self.log.written_offset() < self.log.log_end_offset()
     }
 
     /// What this replica's acks guarantee.

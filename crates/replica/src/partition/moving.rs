@@ -205,7 +205,7 @@ impl Partition {
         let position = state.position();
         let copied = next.position();
         if next.durable_log_start < state.durable_log_start {
-            target.queue_checkpoint(&self.core);
+            copy.queue_checkpoint();
             return Ok(None);
         }
         if copied.start != position.start || copied.flushed < position.flushed {

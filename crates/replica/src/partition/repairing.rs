@@ -48,7 +48,7 @@ impl Partition {
         // `begin_repair` has flushed the log, and acks may be waiting for that flush.
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
-        self.core.activity.note();
+        self.state.mark_active();
         Ok(begun)
     }
 

@@ -122,7 +122,7 @@ impl Partition {
         if !self.has_corrupt_index.swap(true, Ordering::AcqRel) {
             tracing::warn!(partition = %self.name(), "an index will be rebuilt: {error}");
         }
-        self.core.activity.note();
+        self.state.mark_active();
     }
 
     pub(super) fn rebuild_corrupt_index(self: &Arc<Self>) {

@@ -112,9 +112,6 @@ impl ReplicaManager {
                 continue;
             }
             revived.into_iter().for_each(|(name, kept)| self.reopen(directory, name, &kept, image));
-            // The checkpoint files no longer list these replicas, so they are rewritten even if no offset has changed.
-            *directory.checkpointed.lock() = None;
-            directory.queue_checkpoint(core);
         }
     }
 
@@ -173,6 +170,7 @@ impl ReplicaManager {
                 let directory = Arc::clone(directory);
                 let high_watermark = kept.high_watermark;
                 let partition = Partition::new(core, at, name.topic, directory, log, high_watermark, settings);
+                partition.queue_checkpoint();
                 self.inner.partitions.write().insert(at, partition);
                 return;
             }

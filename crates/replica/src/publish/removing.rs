@@ -1,5 +1,5 @@
 //! Removes replicas, by deleting their directories or by renaming them to keep the data ("setting aside"). Each
-//! removal rewrites the log directory's checkpoint files, so the replicas of one metadata change are removed
+//! removal syncs the log directory's checkpoint files, so the replicas of one metadata change are removed
 //! together.
 
 use std::collections::BTreeMap;

@@ -129,13 +129,15 @@ impl ReplicaManager {
 
     /// Removes the recovery points of unopened replicas that no longer belong on this broker.
     fn forget_unassigned(&self, image: &MetadataImage) {
-        let name = |at: TopicIdPartition| {
-            let topic = image.topic(at.topic_id)?;
-            Some(TopicPartition { topic: topic.name.clone(), partition: at.partition })
+        let is_assigned = |name: &TopicPartition| {
+            let state = image.topic_by_name(&name.topic).and_then(|topic| topic.partition(name.partition));
+            state.is_some_and(|state| state.has_replica(self.inner.core.me()))
         };
-        let assigned: BTreeSet<TopicPartition> = self.assigned(image).into_iter().filter_map(name).collect();
         for directory in self.inner.directories.iter() {
-            directory.unopened.lock().retain(|name, _| assigned.contains(name));
+            let mut unopened = directory.unopened.lock();
+            let count = unopened.len();
+            unopened.retain(|name, _| is_assigned(name));
+            directory.needs_full_checkpoint.fetch_or(unopened.len() < count, Ordering::AcqRel);
         }
     }
 

@@ -10,7 +10,7 @@ use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirecto
 use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
-use crate::background::checkpoints::{find_corrupt_checkpoints, write_checkpoints};
+use crate::background::checkpoints::write_last_checkpoint;
 use crate::bookkeeping::absent::{CorruptReplica, FlushedElsewhere};
 use crate::disk::log_memory::LogMemory;
 use crate::manager::Replicas;
@@ -346,8 +346,7 @@ pub(crate) fn close(inner: &Replicas) -> bool {
                 false
             }
         };
-        find_corrupt_checkpoints(directory, &inner.core);
-        write_checkpoints(directory, &replicas, &inner.core);
+        write_last_checkpoint(inner, directory);
         let mark = CleanShutdown { broker_epoch: inner.core.broker_epoch() };
         let clean = closed
             && !directory.is_offline()

@@ -231,3 +231,33 @@ fn unwritten_records_are_not_acked_as_written() {
     cluster.produce(1, Acks::All, &["b"]).unwrap();
     assert_eq!(cluster.controller.offline(), []);
 }
+
+/// A follower's batch waits in memory when the topic changes to `durability=written`, and no periodic flush is due.
+#[test]
+fn a_follower_retries_the_write_of_buffered_records() {
+    let (cluster, disk) = cluster_with_memory_disk(2, |config| {
+        config.reserved_bytes = 0;
+        config.journal_bytes = 0;
+        config.checkpoint_interval = Duration::from_secs(3600);
+        config.replica_lag_time_max = Duration::from_secs(3600);
+    });
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    let directory = Arc::clone(cluster.manager(2).partition(AT).unwrap().directory());
+    await_condition("the first checkpoint", || {
+        !disk.exists(&directory.path.join("orders-0/recovery-point-cap")).unwrap()
+    });
+    disk.set_capacity(Some(0));
+    let value = "x".repeat(100_000);
+    let waiting = cluster.manager(1).append(AT, batch(&[&value]), Acks::All, AppendOrigin::Client).unwrap();
+    await_condition("the flush finds no disk space", || directory.is_full());
+    cluster.controller.change(|image| {
+        let settings = [("durability".into(), "written".into())];
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
+    });
+    for _ in 0..3 {
+        let before = disk.changes();
+        await_condition("the write is retried", || disk.changes() > before);
+    }
+    disk.set_capacity(None);
+    cluster.committed(1, waiting, Duration::from_secs(60)).unwrap();
+}

@@ -1,5 +1,6 @@
 //! Tests the log through its public interface, on a file system that forgets what was not synced.
 
+mod checkpoint_changes;
 mod cold_reads;
 mod compaction;
 mod compaction_faults;
@@ -36,3 +37,5 @@ mod scrubbing;
 mod tail_cache;
 mod timestamps;
 mod torn_tail;
+#[cfg(target_os = "linux")]
+mod zero_copy;

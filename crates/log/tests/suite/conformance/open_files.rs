@@ -423,8 +423,9 @@ fn a_deferred_snapshot_is_written_once_a_file_can_be_opened() {
     let ticket = rig.log.begin_flush().expect("there is something to flush");
     rig.fs.set_handles_left(u64::MAX);
     assert!(rig.log.offline_error().is_none());
-    ticket.sync().unwrap();
-    assert_eq!(rig.log.complete_flush(ticket).unwrap(), 51);
+    assert!(ticket.sync().is_err(), "a restart would forget the producer");
+    assert!(rig.log.complete_flush(ticket).unwrap_err().is_transient());
+    assert_eq!(rig.log.flushed_offset(), 50);
     rig.append(batch(1, 1), 1);
     rig.log.flush(NOW).unwrap();
     rig.fs.crash();

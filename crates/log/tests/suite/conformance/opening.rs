@@ -1,4 +1,4 @@
-//! The progress reported while a log is opened.
+//! Opening a log: its progress, its cost, and which checkpointed offsets it accepts.
 
 use std::cell::RefCell;
 use std::path::PathBuf;
@@ -72,4 +72,32 @@ fn the_high_watermark_of_an_earlier_partition_of_the_same_name_is_not_believed()
     rig.log.on_recovery_point_checkpointed(6).unwrap();
     rig.fs.kill();
     assert_eq!((known(&rig, 4), known(&rig, 100)), (4, 6));
+}
+
+#[test]
+fn a_second_truncation_does_not_revive_checkpointed_offsets() {
+    let mut rig = Rig::new(LogConfig::default());
+    rig.append_batches(10, 1);
+    rig.log.flush(NOW).unwrap();
+    rig.log.on_recovery_point_checkpointed(10).unwrap();
+    rig.log.truncate_to(2).unwrap();
+    rig.append_batches(6, 1);
+    rig.log.flush(NOW).unwrap();
+    rig.log.truncate_to(7).unwrap();
+    rig.fs.crash();
+    rig.open_again(false, 10);
+    rig.log.restore_compacted_upto(10);
+    assert_eq!((rig.log.compacted_upto(), rig.log.log_end_offset()), (2, 7));
+}
+
+#[test]
+fn opening_a_small_log_opens_its_directory_and_each_file_once() {
+    for batches in [0, 1, 100] {
+        let mut rig = Rig::new(LogConfig::default());
+        rig.append_batches(batches, 1);
+        rig.log.close(NOW).unwrap();
+        rig.fs.set_handles_left(1 + rig.file_names("").len() as u64);
+        rig.open_again(true, batches as i64);
+        assert_eq!(rig.log.log_end_offset(), batches as i64);
+    }
 }

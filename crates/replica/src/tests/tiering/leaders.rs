@@ -81,6 +81,7 @@ fn copying_goes_on_after_a_move_to_another_disk() {
 fn the_remote_log_takes_precedence_over_an_unclean_leader() {
     for own_records in [&[][..], &[90, 91, 92]] {
         let mut tiering = Tiering::start(2, &TIERED[..2]);
+        tiering.disable_rolling_by_age();
         tiering.write(&[1]);
         tiering.stop(1);
         tiering.controller.fence(&[1]);

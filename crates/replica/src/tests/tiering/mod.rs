@@ -111,6 +111,11 @@ impl Tiering {
         tiering
     }
 
+    /// Records have timestamps from 1970, so any retention check between two writes would otherwise roll the segment.
+    fn disable_rolling_by_age(&self) {
+        self.set(&[("segment.ms", "9000000000000")]);
+    }
+
     fn set(&self, settings: &[(&str, &str)]) {
         self.controller.change(|image| {
             for (key, value) in settings {

@@ -46,6 +46,7 @@ impl Tiering {
 #[test]
 fn the_next_leader_reports_a_corrupt_object_and_skips_only_its_corrupt_batch() {
     let mut tiering = Tiering::start(2, &TIERED[..2]);
+    tiering.disable_rolling_by_age();
     [1, 2].into_iter().for_each(|value| tiering.write(&[value]));
     tiering.set(&TIERED);
     tiering.await_off_disks();
