@@ -99,6 +99,14 @@ impl ThreadTimes {
         if times.is_empty() { Err("this kernel has no /proc/PID/schedstat".into()) } else { Ok(ThreadTimes(times)) }
     }
 
+    /// The name and CPU time of the thread that has worked most. The thread must still run.
+    pub fn busiest_since(&self, before: &ThreadTimes) -> Result<(String, Duration)> {
+        let each = self.0.iter().map(|(id, time)| (time.saturating_sub(*before.0.get(id).unwrap_or(&0)), id));
+        let (time, id) = each.max().ok_or("no thread is running")?;
+        let name = fs::read_to_string(Path::new("/proc").join(id).join("comm"))?;
+        Ok((name.trim().to_owned(), Duration::from_nanos(time)))
+    }
+
     pub fn since(&self, before: &ThreadTimes) -> Duration {
         let each = self.0.iter().map(|(thread, time)| time.saturating_sub(before.0.get(thread).copied().unwrap_or(0)));
         Duration::from_nanos(each.sum())
@@ -125,7 +133,7 @@ pub fn monotonic_ms() -> f64 {
     seconds_of(ClockId::Monotonic) * 1e3
 }
 
-fn seconds_of(clock: ClockId) -> f64 {
+pub fn seconds_of(clock: ClockId) -> f64 {
     let now = clock_gettime(clock);
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }

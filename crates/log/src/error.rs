@@ -32,8 +32,7 @@ impl StorageError {
     /// is space. A *sync* that fails for lack of space is like any other failed sync: the content of the disk is
     /// unknown.
     pub fn is_out_of_space(&self) -> bool {
-        let no_space = matches!(self.source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-        no_space && !self.is_sync
+        is_out_of_space(&self.source) && !self.is_sync
     }
 
     /// Returns whether a file could not be opened because the process or the system has too many open files. This says
@@ -83,6 +82,10 @@ fn setup_advice(error: &io::Error) -> &'static str {
 pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     let missing = [Errno::MFILE, Errno::NFILE].map(Errno::raw_os_error);
     error.raw_os_error().is_some_and(|code| missing.contains(&code))
+}
+
+pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 /// Parses the base offset from the path of a segment's `.log` file. Returns `None` for any other path.

@@ -40,6 +40,8 @@ pub struct NetworkConfig {
     /// The timeout for receiving each 512 KiB of a frame. While the request memory budget is exhausted, a sender
     /// instead gets a third of this time plus one second per MiB received, so that slow senders do not hold the budget.
     pub frame_timeout: Duration,
+    /// How long another broker may send nothing before its gRPC connection is closed.
+    pub grpc_silence_limit: Duration,
 }
 
 /// Limits that hold for one listener, in addition to those for all together.
@@ -79,6 +81,7 @@ impl Default for NetworkConfig {
             first_request_timeout: Duration::from_secs(30),
             max_pending_authentications: 4096,
             frame_timeout: Duration::from_secs(30),
+            grpc_silence_limit: Duration::from_secs(2),
         }
     }
 }

@@ -239,7 +239,7 @@ mod tests {
             assert_eq!(length_of(request.into_body()).await, LARGE_BYTES);
             Ok::<_, Infallible>(Response::new(large_body()))
         });
-        tokio::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service)));
+        tokio::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service), Duration::from_secs(2)));
         let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT)));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let endpoint = crate::endpoint("127.0.0.1:1").unwrap().max_frame_size(1 << 20);

@@ -46,8 +46,10 @@ pub struct ReplicaConfig {
     /// How often idle producers are looked for (`producer.id.expiration.check.interval.ms`).
     pub producer_id_check_interval: Duration,
     /// Bytes of records that each leader may send to this follower before the follower has
-    /// processed them.
+    /// processed them. This is the minimum for each stream.
     pub credit_bytes: u32,
+    /// Further credit for streams with a high throughput or a long round trip, over all streams.
+    pub extra_credit_bytes: usize,
     /// The maximum unacknowledged bytes that this leader sends to a follower that is catching up
     /// (`replica.fetch.max.bytes`).
     pub catch_up_bytes: usize,
@@ -57,12 +59,14 @@ pub struct ReplicaConfig {
     /// The largest batch that a leader may send. No client can have produced a larger one
     /// (`socket.request.max.bytes`).
     pub max_batch_bytes: usize,
-    /// The longest wait before a broken stream to a leader is opened again.
-    pub max_reconnect_backoff: Duration,
     /// Threads that open the replicas of one log directory (`num.recovery.threads.per.data.dir`).
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
+    /// Whether `fetchers` is a default, which is lowered in a large cluster.
+    pub scales_fetchers: bool,
+    /// Threads that write to the segments of one log directory, including its flush thread (`num.io.threads`).
+    pub io_threads: usize,
     /// Threads that move replicas between log directories (`num.replica.alter.log.dirs.threads`).
     /// `None` means one per directory.
     pub mover_threads: Option<usize>,
@@ -141,18 +145,47 @@ impl ReplicaConfig {
             producer_id_expiration_ms: 86_400_000,
             producer_id_check_interval: Duration::from_secs(600),
             credit_bytes: 4 << 20,
+            extra_credit_bytes: 0,
             catch_up_bytes: 1 << 20,
             frame_bytes: 128 << 10,
             max_batch_bytes: 104_857_600,
-            max_reconnect_backoff: Duration::from_millis(50),
             recovery_threads: 2,
             fetchers: 1,
+            scales_fetchers: false,
+            io_threads: 1,
             mover_threads: None,
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,
             journal_bytes: 64 << 20,
             remote: None,
             deletion_guard: None,
+        }
+    }
+}
+
+/// The timeouts of replication streams, which follow `broker.session.timeout.ms`.
+#[derive(Debug, Clone, Copy)]
+pub struct StreamTimeouts {
+    /// How long a leader may take to accept a stream.
+    pub connect: Duration,
+    /// How long a leader may send nothing before the follower closes the connection.
+    pub leader_silence: Duration,
+    /// How long a follower may send nothing before the leader closes the connection.
+    pub follower_silence: Duration,
+    /// The longest wait before a broken stream is opened again.
+    pub max_backoff: Duration,
+}
+
+impl StreamTimeouts {
+    pub fn of_session(session_timeout: Duration) -> StreamTimeouts {
+        // Shorter timeouts would leave no time for pings. With longer ones, a follower would leave the ISR under the
+        // default `replica.lag.time.max.ms` before it replaces a dead connection.
+        let session = session_timeout.clamp(Duration::from_secs(1), Duration::from_secs(10));
+        StreamTimeouts {
+            connect: session / 2,
+            leader_silence: session * 3 / 2,
+            follower_silence: session * 2,
+            max_backoff: session / 20,
         }
     }
 }

@@ -67,7 +67,7 @@ mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
-pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig};
+pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig, StreamTimeouts};
 pub use consumer_lag::ConsumerLag;
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatOutcome;

@@ -11,6 +11,7 @@
 //! Reading order: [`epochs`] (do two logs agree?), [`isr`] (which replicas are in sync),
 //! [`high_watermark`], then [`leader`] and [`follower`]. [`CatchUpQuota`] and [`Allowances`]
 //! throttle replicas that catch up (KIP-73), and [`CatchUpWindow`] keeps them from delaying others.
+//! [`CreditWindow`] sizes a stream's flow control.
 //!
 //! # Rules for changes
 //!
@@ -32,6 +33,7 @@ pub mod catch_up_quota;
 mod catch_up_window;
 mod compaction_guard;
 pub mod contact;
+mod credit_window;
 pub mod epochs;
 pub mod follower;
 pub mod high_watermark;
@@ -44,6 +46,7 @@ pub use catch_up_quota::CatchUpQuota;
 pub use catch_up_window::CatchUpWindow;
 pub use compaction_guard::CompactionGuard;
 pub use contact::ControllerContact;
+pub use credit_window::CreditWindow;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};
 pub use leader::{
     FollowerConfirmation, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,

@@ -54,7 +54,8 @@ pub(crate) fn check_budgets(config: &ServerConfig, budgets: &MemoryBudgets) {
 fn total(budgets: &MemoryBudgets, has_bucket: bool, has_registry: bool, has_proxy: bool) -> usize {
     let MemoryBudgets { requests, responses, recent_batches, pending_appends, compaction, http_responses, .. } =
         *budgets;
-    let always = [requests, responses, recent_batches, pending_appends, compaction, http_responses];
+    let always =
+        [budgets.replication, requests, responses, recent_batches, pending_appends, compaction, http_responses];
     let optional = [
         (has_bucket, budgets.remote_cache),
         (has_bucket, budgets.uploads),
@@ -80,8 +81,17 @@ mod tests {
     fn the_default_budgets_add_up_to_less_than_the_limit() {
         for mib in (128..20_000).step_by(128) {
             let budgets = with(&[], mib);
-            assert!(total(&budgets, false, false, false) <= mib * MIB / 8 * 5, "{budgets:?}");
-            assert!(mib < 512 || total(&budgets, true, true, true) <= mib * MIB / 16 * 15, "{budgets:?}");
+            assert!(total(&budgets, false, false, false) <= mib * MIB / 32 * 21, "{budgets:?}");
+            assert!(mib < 512 || total(&budgets, true, true, true) <= mib * MIB / 32 * 31, "{budgets:?}");
+        }
+    }
+
+    #[test]
+    fn the_memory_for_batches_grows_with_a_large_machine() {
+        for (gib, expected) in [(1, [32, 32, 32]), (8, [64, 64, 256]), (128, [256, 512, 512]), (999, [1024, 1024, 512])]
+        {
+            let MemoryBudgets { recent_batches, pending_appends, replication, .. } = with(&[], gib << 10);
+            assert_eq!([recent_batches, pending_appends, replication].map(|bytes| bytes / MIB), expected);
         }
     }
 

@@ -26,6 +26,8 @@ const MIN_OPEN_FILES: usize = 72;
 /// With a lower limit of open files, a node warns at startup.
 const OPEN_FILES_LOW: usize = 1024;
 
+const MAX_DEFAULT_NETWORK_THREADS: usize = 32;
+
 /// The resources that the process may use.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Machine {
@@ -80,6 +82,7 @@ pub(crate) fn check_open_files(is_combined: bool) -> Result<(), ConfigError> {
 pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkConfig, ConfigError> {
     let defaults = NetworkConfig::default();
     let threads: usize = settings.number(node::NUM_NETWORK_THREADS)?;
+    let half_of_cores = (machine.cores / 2).min(MAX_DEFAULT_NETWORK_THREADS);
     let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
     Ok(NetworkConfig {
@@ -88,7 +91,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         num_network_threads: match settings.is_given(node::NUM_NETWORK_THREADS) {
             true => threads,
             // Network threads also serve the replication streams of followers.
-            false => threads.max(2 * replica_fetchers(settings, machine)?).min(machine.cores),
+            false => threads.max(2 * replica_fetchers(settings, machine)?).max(half_of_cores).min(machine.cores),
         },
         socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: budgets(settings, machine.memory_bytes)?.requests,
@@ -120,6 +123,15 @@ pub(crate) fn replica_fetchers(settings: &Settings, machine: Machine) -> Result<
     } else {
         (machine.cores / 4).clamp(1, 8)
     })
+}
+
+/// The threads that write to one log directory, unless a dynamic setting overrides their number.
+///
+/// # Errors
+/// The setting is out of range.
+pub(crate) fn io_threads(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
+    let given: Option<usize> = settings.given_number(node::NUM_IO_THREADS)?;
+    Ok(given.unwrap_or(machine.cores / 2).clamp(1, node::MAX_IO_THREADS))
 }
 
 /// The limit of connections: at most half of the files that may be open, because logs and others
@@ -207,7 +219,7 @@ mod tests {
         assert_eq!((small.queued_max_bytes, small.num_network_threads), (128 << 20, 2));
         let large = with(&[], LARGE).unwrap();
         assert_eq!((large.max_connections, large.max_connections_per_ip), (100_000, 50_000));
-        assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 16));
+        assert_eq!((large.queued_max_bytes, large.num_network_threads), (512 << 20, 32));
     }
 
     #[test]

@@ -32,7 +32,7 @@ use crate::quotas::ClientQuotas;
 use crate::schemas::SchemaService;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
-use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager};
+use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager, StreamTimeouts};
 
 /// The maximum number of threads for replication streams, group loading and timers. The broker uses half the
 /// processors, up to this limit, unless `num.replica.fetchers` is higher. The limit is low because a stream's tasks
@@ -72,6 +72,8 @@ pub(super) fn start(
     listeners: Vec<BoundListener>,
 ) -> Result<BrokerHandle, StartError> {
     settle_listeners(&mut config, &listeners)?;
+    let timeouts = StreamTimeouts::of_session(Duration::from_millis(config.session_timeout_ms));
+    config.network.grpc_silence_limit = timeouts.follower_silence;
     // Heartbeats and requests to the controller have their own thread, so that nothing else delays
     // them.
     let lifecycle = runtime("lifecycle", 1)?;
@@ -85,7 +87,9 @@ pub(super) fn start(
     let config = Arc::new(config);
     let endpoints = config.controller_endpoints.clone();
     let security = config.controller_security.clone();
-    let controller = ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security);
+    let session_timeout = Duration::from_millis(config.session_timeout_ms);
+    let controller =
+        ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security, session_timeout);
     let replicas = open_replicas(&config, directories, &controller, &deletion, background.handle())?;
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
     let peers = Peers::new(config.node_id, config.inter_broker_security.clone());
@@ -109,6 +113,7 @@ pub(super) fn start(
         share,
         client_metrics: ClientMetrics::default(),
         fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
+        blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
         config: config.clone(),
         broker_status,
@@ -185,6 +190,9 @@ fn open_replicas(
         checkpoint_interval: config.high_watermark_checkpoint_interval,
         recovery_threads: config.recovery_threads,
         fetchers: config.fetchers,
+        scales_fetchers: config.scales_fetchers,
+        io_threads: config.io_threads,
+        extra_credit_bytes: config.memory.replication,
         catch_up_bytes: config.catch_up_bytes,
         mover_threads: config.mover_threads,
         retention_check_interval: config.log_retention_check_interval,

@@ -10,6 +10,8 @@ pub struct MemoryBudgets {
     pub recent_batches: usize,
     /// The memory for appended batches that have not been written to their segments yet.
     pub pending_appends: usize,
+    /// The replication credit that all streams together may grant beyond their minimum.
+    pub replication: usize,
     /// `log.cleaner.dedupe.buffer.size`.
     pub compaction: usize,
     /// `remote.cache.bytes`.
@@ -33,17 +35,20 @@ impl MemoryBudgets {
     pub const MAX_PROXY_REQUESTS: usize = 192 * MIB;
 
     /// Returns the default budgets for a memory limit. If the limit is at least 512 MiB, the budgets add up to at most
-    /// 15/16 of the limit.
+    /// 31/32 of the limit.
     pub fn within(limit: Option<usize>) -> MemoryBudgets {
         let part = |divisor: usize, min_mib: usize, max_mib: usize| {
             limit.map_or(max_mib * MIB, |limit| (limit / divisor).clamp(min_mib * MIB, max_mib * MIB))
         };
+        // Beyond 64 MiB, the memory for batches grows more slowly, in favor of the page cache.
+        let batches = |divisor: usize| part(32, 1, 64).max((limit.unwrap_or(0) / divisor).min(1024 * MIB));
         MemoryBudgets {
             limit,
             requests: part(4, 16, 512),
             responses: part(8, 8, 512),
-            recent_batches: part(32, 1, 64),
-            pending_appends: part(32, 1, 64),
+            recent_batches: batches(512),
+            pending_appends: batches(256),
+            replication: part(32, 1, 512),
             compaction: part(16, 1, 128),
             remote_cache: part(16, 32, 256),
             uploads: part(16, 32, 320) / Self::UPLOAD_BYTES * Self::UPLOAD_BYTES,

@@ -4,6 +4,7 @@ mod group;
 mod listener;
 mod loggers;
 mod memory;
+mod name_filter;
 mod share;
 mod stores;
 mod transactions;
@@ -21,6 +22,7 @@ pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGrou
 pub use listener::ListenerConfig;
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
 pub use memory::MemoryBudgets;
+pub use name_filter::NameFilter;
 pub use raftsman_net::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS, SaslCredentials, SaslServer, Security};
 pub use raftsman_quota::Window;
 pub use raftsman_replica::{CleanerConfig, RemoteConfig};
@@ -95,6 +97,10 @@ pub struct BrokerConfig {
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
+    /// Whether `fetchers` is a default, which is lowered in a large cluster.
+    pub scales_fetchers: bool,
+    /// `num.io.threads`.
+    pub io_threads: usize,
     /// `replica.fetch.max.bytes`: limits the bytes in flight to a follower that is catching up.
     pub catch_up_bytes: usize,
     /// `log.retention.check.interval.ms`.
@@ -113,6 +119,10 @@ pub struct BrokerConfig {
     pub delete_topic: bool,
     /// Whether `schema.registry.listener` (Raftsman only) is set.
     pub serves_schemas: bool,
+    /// The groups that have consumer lag metrics.
+    pub lag_groups: NameFilter,
+    /// The topics that have consumer lag metrics.
+    pub lag_topics: NameFilter,
     pub memory: MemoryBudgets,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
@@ -174,6 +184,8 @@ impl BrokerConfig {
             quota_window: Window::default(),
             recovery_threads: 2,
             fetchers: 1,
+            scales_fetchers: false,
+            io_threads: 1,
             catch_up_bytes: 1 << 20,
             log_retention_check_interval: Duration::from_secs(300),
             producer_id_check_interval: Duration::from_secs(600),
@@ -183,6 +195,8 @@ impl BrokerConfig {
             controlled_shutdown: true,
             delete_topic: true,
             serves_schemas: false,
+            lag_groups: NameFilter::default(),
+            lag_topics: NameFilter::default(),
             memory: MemoryBudgets::within(None),
             token_key: None,
             raw: BTreeMap::new(),

@@ -174,7 +174,7 @@ fn an_empty_value_leaves_a_setting_unset() {
 
 #[test]
 fn warnings_name_the_key_and_where_it_was_set() {
-    let file = "node.id=1\nnum.partition=3\nconfluent.balancer=x\nnum.io.threads=9\nnum.network.threads=2\nbackground.threads=10\nleader.replication.throttled.rate=5\nlog.roll.ms=0\nlog.retention.ms=-9";
+    let file = "node.id=1\nnum.partition=3\nconfluent.balancer=x\nmetrics.num.samples=9\nnum.network.threads=2\nbackground.threads=10\nleader.replication.throttled.rate=5\nlog.roll.ms=0\nlog.retention.ms=-9";
     let (_, warnings) =
         load(file, &["advertised.listeners=PLAINTEXT://h:9092", "controller.quorum.voters=1@h:9093"], &[]).unwrap();
     let shown: Vec<String> = warnings.iter().map(ToString::to_string).collect();
@@ -182,7 +182,7 @@ fn warnings_name_the_key_and_where_it_was_set() {
         ["confluent.balancer", "server.properties:3", "ignored"],
         ["leader.replication.throttled.rate", "server.properties:7", "set dynamically"],
         ["log.roll.ms=0", "server.properties:8", "1 or more"],
-        ["num.io.threads", "server.properties:4", "no effect"],
+        ["metrics.num.samples", "server.properties:4", "no effect"],
         ["num.partition ", "server.properties:2", "did you mean num.partitions?"],
     ];
     let effects: Vec<&String> = shown.iter().filter(|line| !line.contains("advertised.listeners")).collect();

@@ -4,7 +4,9 @@ use raftsman_broker::api::BrokerState;
 use raftsman_net::NetworkMetrics;
 
 use super::page::{Label, Page};
-use super::table::{FETCH_MEMORY_WAITS, MEMORY_BUDGET, MEMORY_BUDGET_USED, MEMORY_LIMIT, STALLED_CONNECTIONS};
+use super::table::{
+    FETCH_MEMORY_WAITS, FETCH_ZERO_COPY_BYTES, MEMORY_BUDGET, MEMORY_BUDGET_USED, MEMORY_LIMIT, STALLED_CONNECTIONS,
+};
 use crate::memory::{PROXY_REQUESTS, RESPONSES};
 
 pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<NetworkMetrics>]) {
@@ -15,6 +17,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         ("responses", responses.limit(), responses.used()),
         ("recent_batches", sizes.recent_batches, recent_batches),
         ("pending_appends", sizes.pending_appends, pending_appends),
+        ("replication", sizes.replication, broker.replicas.extra_credit_bytes()),
         ("http_responses", sizes.http_responses, RESPONSES.used()),
         ("proxy_requests", sizes.proxy_requests, PROXY_REQUESTS.used()),
     ];
@@ -29,5 +32,6 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         page.sample(&MEMORY_BUDGET_USED, [Label::Text(name)], *used);
     }
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
+    page.value(&FETCH_ZERO_COPY_BYTES, responses.zero_copy_bytes.get());
     page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());
 }

@@ -79,11 +79,13 @@ metrics! {
             "Memory that the broker may use: the machine's, or the limit of its cgroup or process if that is lower.";
         MEMORY_BUDGET = Gauge "raftsman_memory_budget_bytes" ["budget"]
             "Size of a memory budget: `requests`, `responses`, `recent_batches`, `pending_appends`, `remote_cache`, \
-             `http_responses` or `proxy_requests`.";
+             `replication`, `http_responses` or `proxy_requests`.";
         MEMORY_BUDGET_USED = Gauge "raftsman_memory_budget_used_bytes" ["budget"]
             "Used part of a memory budget.";
         FETCH_MEMORY_WAITS = Counter "raftsman_fetch_memory_waits_total" []
             "Times that a fetch waited because `queued.max.response.bytes` was exhausted.";
+        FETCH_ZERO_COPY_BYTES = Counter "raftsman_fetch_zero_copy_bytes_total" []
+            "Record bytes that Fetch responses sent directly from the page cache.";
         STALLED_CONNECTIONS = Counter "raftsman_network_stalled_connections_total" []
             "Connections closed because the client read no responses while a memory budget was exhausted.";
     }
@@ -271,6 +273,24 @@ metrics! {
             "Object storage requests for consumers that failed or timed out.";
         REMOTE_CACHE = Gauge "raftsman_remote_cache_bytes" []
             "Memory used by cached and in-flight reads from object storage, limited by `remote.cache.bytes`.";
+    }
+    "Queues" {
+        SHARE_WAITING = Gauge "raftsman_share_waiting_records" ["group", "topic", "partition", "reason"]
+            "Records that a share group has passed over, because of a `backoff`, a `delay`, or an unfinished record \
+             with the same `key`. The partition leader reports them once a member has fetched from it.";
+        SHARE_WAITING_LIMIT = Gauge "raftsman_share_waiting_limit_reached" ["group", "topic", "partition"]
+            "1 if so many records wait that the leader reads no further for the share group.";
+        SHARE_NEXT_DUE = Gauge "raftsman_share_next_due_timestamp_seconds" ["group", "topic", "partition"]
+            "When the next backoff or delay ends, as Unix time.";
+        SHARE_BLOCKING_OFFSET = Gauge "raftsman_share_blocking_offset" ["group", "topic", "partition"]
+            "The unfinished record that holds up the most records of the share group.";
+        SHARE_WAITING_REMOVED = Counter "raftsman_share_waiting_records_removed_total" []
+            "Waiting records that retention or DeleteRecords removed before they were delivered.";
+        DELAY_BLOCKING_OFFSET = Gauge "raftsman_delay_blocking_offset" ["topic", "partition"]
+            "The offset at which an ordinary consumer waits because of `delivery.delay.ms`. Of several, the one that is \
+             due last.";
+        DELAY_DUE = Gauge "raftsman_delay_due_timestamp_seconds" ["topic", "partition"]
+            "When the batch at `raftsman_delay_blocking_offset` is due, as Unix time.";
     }
     "Consumer groups" {
         GROUPS = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" ["type", "state"]

@@ -3,7 +3,8 @@ use std::sync::Arc;
 use raftsman_types::Offset;
 
 use super::Log;
-use crate::error::LogError;
+use super::journalling::MAX_JOURNALLED_BYTES;
+use crate::error::{IoContext, LogError};
 use crate::segment::Deferral;
 use crate::tail_cache::CacheBudget;
 
@@ -42,6 +43,30 @@ impl Log {
         let written = active.write_deferred(&self.storage, active.size);
         self.take_offline_unless_transient(written)?;
         Ok(())
+    }
+
+    /// Returns whether [`Log::begin_early_write`] is worth a call: the appends that were deferred since this last
+    /// returned true are too large for the journal.
+    pub fn request_early_write(&mut self) -> bool {
+        self.active().request_write(MAX_JOURNALLED_BYTES)
+    }
+
+    /// Returns a function that writes the deferred appends, so that the next flush only has to sync them. The function
+    /// needs no lock on the log, may run during a flush, and makes nothing durable. It writes nothing that was written
+    /// or truncated meanwhile. If it fails, so does the next flush of the segment, unless the disk was only full.
+    ///
+    /// # Errors
+    /// The segment file cannot be opened.
+    pub fn begin_early_write(&self) -> Result<Option<impl FnOnce() -> Result<(), LogError> + use<>>, LogError> {
+        // A written file stays open until it is synced.
+        if self.offline.is_some() || self.wants_files_flushed() {
+            return Ok(None);
+        }
+        let active = self.segments.last().expect("a log always has a segment");
+        let Some(writes) = active.due_writes() else { return Ok(None) };
+        let file = active.file_to_write(&self.storage)?;
+        let path = active.path(&self.storage);
+        Ok(Some(move || writes.write(&*file).context("write", &path).map_err(LogError::Storage)))
     }
 
     pub(super) fn deferral(&self) -> Option<Deferral> {

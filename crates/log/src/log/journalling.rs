@@ -11,7 +11,7 @@ use crate::journal::{Journal, JournalCommit};
 
 /// The most bytes of one log that a flush writes to the journal. A larger flush goes directly to the segment. Flushes
 /// grow when the disk is overloaded, so this limit also avoids writing data twice under load.
-const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
+pub(super) const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
 #[derive(Debug)]

@@ -67,6 +67,12 @@ impl Segment {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }
 
+    /// Returns true once for each run of more than `bytes` that are deferred and not durable.
+    pub(crate) fn request_write(&mut self, bytes: u64) -> bool {
+        let from = self.durable_size();
+        self.pending.as_mut().is_some_and(|pending| pending.request_write(from, bytes))
+    }
+
     /// Records that a flush has synced the file up to `size`.
     pub(crate) fn mark_synced(&mut self, size: u64) {
         self.synced_size = self.synced_size.max(size);

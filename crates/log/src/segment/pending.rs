@@ -11,7 +11,8 @@ use bytes::Bytes;
 use raftsman_types::Offset;
 
 use crate::cold_read::FileReader;
-use crate::fs::{File, write_pieces_or_truncate};
+use crate::error::is_out_of_space;
+use crate::fs::{File, ZeroCopyFile, write_pieces_or_truncate};
 use crate::tail_cache::CacheBudget;
 
 /// The deferred writes at the end of a segment.
@@ -21,6 +22,8 @@ pub(crate) struct PendingWrites {
     start: u64,
     pieces: VecDeque<DeferredAppend>,
     bytes: u64,
+    /// The file position up to which an early write was requested.
+    requested: u64,
     write_state: Arc<SharedWriteState>,
     budget: Option<Arc<CacheBudget>>,
 }
@@ -44,6 +47,8 @@ struct WriteState {
     written: u64,
     /// Set when the log has written or discarded all remaining deferred appends. Flushes then must not write any more.
     closed: bool,
+    /// The error of a failed write, unless the disk was only full. It keeps other threads from retrying the write.
+    failure: Option<String>,
 }
 
 impl SharedWriteState {
@@ -78,10 +83,14 @@ impl DueWrites {
 }
 
 fn write_from(pieces: &[Bytes], start: u64, write_state: &mut WriteState, file: &dyn File) -> io::Result<()> {
+    if let Some(failure) = &write_state.failure {
+        return Err(io::Error::other(failure.clone()));
+    }
     let end = start + pieces.iter().map(|piece| piece.len() as u64).sum::<u64>();
     if end > write_state.written {
         let rest = cut_front(pieces, write_state.written.saturating_sub(start));
-        write_pieces_or_truncate(file, &rest, write_state.written)?;
+        write_pieces_or_truncate(file, &rest, write_state.written)
+            .inspect_err(|error| write_state.failure = (!is_out_of_space(error)).then(|| error.to_string()))?;
         write_state.written = end;
     }
     Ok(())
@@ -103,11 +112,12 @@ fn cut_front(pieces: &[Bytes], mut bytes: u64) -> Vec<Bytes> {
 impl PendingWrites {
     /// Creates an empty queue of deferred writes for a file of length `start`.
     pub(crate) fn new(start: u64, budget: Option<Arc<CacheBudget>>) -> PendingWrites {
-        let state = Mutex::new(WriteState { written: start, closed: false });
+        let state = Mutex::new(WriteState { written: start, closed: false, failure: None });
         PendingWrites {
             start,
             pieces: VecDeque::new(),
             bytes: 0,
+            requested: start,
             write_state: Arc::new(SharedWriteState { state }),
             budget,
         }
@@ -138,6 +148,16 @@ impl PendingWrites {
             self.pieces.push_back(DeferredAppend { base_offset, bytes: bytes.clone() });
         }
         granted
+    }
+
+    /// Returns true once for each run of more than `bytes` that were deferred beyond the position `from`.
+    pub(crate) fn request_write(&mut self, from: u64, bytes: u64) -> bool {
+        let end = self.start + self.bytes;
+        let is_due = end > self.requested.max(from) + bytes;
+        if is_due {
+            self.requested = end;
+        }
+        is_due
     }
 
     /// Returns the deferred appends that a flush starting now has to write.
@@ -237,6 +257,10 @@ impl File for SegmentReader<'_> {
             }
         }
         Ok(read)
+    }
+
+    fn zero_copy(&self) -> Option<&ZeroCopyFile> {
+        self.file.zero_copy()
     }
 
     fn write_all_at(&self, _bytes: &[u8], _offset: u64) -> io::Result<()> {

@@ -19,11 +19,14 @@ pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::bo
 /// once.
 const WINDOW_BYTES: u32 = 4 << 20;
 const MAX_STREAMS: u32 = 256;
-/// How long a gRPC peer may be unresponsive before its connection is closed.
-const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Serves HTTP/2 on a connection until it ends.
-pub(crate) async fn serve_grpc<S>(socket: S, caller: Caller, service: GrpcService) -> Result<(), hyper::Error>
+pub(crate) async fn serve_grpc<S>(
+    socket: S,
+    caller: Caller,
+    service: GrpcService,
+    silence_limit: Duration,
+) -> Result<(), hyper::Error>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
@@ -39,6 +42,6 @@ where
         .max_concurrent_streams(MAX_STREAMS)
         .keep_alive_interval(PING_INTERVAL)
         .keep_alive_timeout(PING_TIMEOUT)
-        .serve_connection(TokioIo::new(Liveness::new(socket, SILENCE_LIMIT)), TowerToHyperService::new(service))
+        .serve_connection(TokioIo::new(Liveness::new(socket, silence_limit)), TowerToHyperService::new(service))
         .await
 }

@@ -130,7 +130,9 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
     match http2 {
         Http2::Elsewhere(hand_over) => hand_over(stream, caller, Box::new((place, counted, identity))),
         Http2::OnNetworkThread(service) => {
-            if let Err(error) = Box::pin(serve_grpc(stream, caller, service.clone())).await {
+            if let Err(error) =
+                Box::pin(serve_grpc(stream, caller, service.clone(), shared.config.grpc_silence_limit)).await
+            {
                 tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
             }
         }

@@ -10,6 +10,7 @@ pub(crate) mod retired;
 pub(crate) mod space;
 pub(crate) mod turn_schedule;
 pub(crate) mod watch;
+pub(crate) mod writers;
 pub(crate) mod writes;
 
 use raftsman_metadata::PartitionImage;

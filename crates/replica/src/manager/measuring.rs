@@ -27,6 +27,11 @@ impl ReplicaManager {
         self.inner.memory.used_bytes()
     }
 
+    /// Returns the replication credit that this broker has granted beyond the minimum of each stream.
+    pub fn extra_credit_bytes(&self) -> usize {
+        self.inner.core.credit.used_bytes()
+    }
+
     /// Counts records that were sent to a consumer.
     pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
         if let Some(partition) = self.inner.partitions.read().get(&at) {

@@ -86,6 +86,9 @@ impl ReplicaManager {
             remote.set_limits(image, core.me());
         }
         self.apply_cordons(image);
+        let dynamic = image.broker_setting(core.me(), node::NUM_IO_THREADS);
+        let io_threads = dynamic.and_then(|count| usize::try_from(count).ok()).unwrap_or(core.config.io_threads);
+        self.inner.directories.iter().for_each(|directory| directory.writers.resize(io_threads));
         let is_of_replicas =
             |key: &&str| *key == node::PRODUCER_ID_EXPIRATION_MS.name() || TopicConfig::defaulted_by(key).is_some();
         if changed.iter().any(is_of_replicas) { self.inner.replicas() } else { Vec::new() }

@@ -108,6 +108,7 @@ impl ReplicaManager {
         }
         self.inner.stop_working();
         self.inner.drivers.join();
+        self.inner.directories.iter().for_each(|directory| directory.writers.join());
         self.inner.moves.finish(&self.inner.core, &self.inner.directories);
         let clean = replicas::close(&self.inner);
         self.inner.partitions.write().clear();

@@ -11,23 +11,21 @@ use raftsman_rpc::replication::{LeaderFrameReader, replicate};
 use raftsman_types::{Backoff, MonotonicTime};
 use tonic::Status;
 
+use crate::config::StreamTimeouts;
 use crate::partition::core::{Core, FetchStream};
 use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 use crate::subscriptions::fetch_state::LeaderAddress;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
+/// A change of the metadata ends a backoff, but only after this time.
+const MAX_UNINTERRUPTED_BACKOFF: Duration = Duration::from_millis(50);
 /// How often a leader that stays unreachable is reported again.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
-/// The HTTP/2 flow control windows. They are far larger than the follower's credit, so that only
-/// the credit limits what a leader sends.
-const STREAM_WINDOW_BYTES: u32 = 8 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+/// The largest HTTP/2 flow control window (RFC 9113, section 6.9.1).
+const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
 /// default of 16 KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
-/// How long a leader may stay silent before its connection is treated as dead.
-const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 
 /// The allowance for everything except record batches in the size limit of a leader's replication frame.
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
@@ -43,20 +41,23 @@ enum StreamEnd {
 
 /// Keeps the stream open while any partition follows over it.
 pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
-    let policy = Backoff { initial: FIRST_BACKOFF, max: core.config.max_reconnect_backoff };
+    let timeouts = StreamTimeouts::of_session(core.config.session_timeout);
+    let policy = Backoff { initial: FIRST_BACKOFF, max: timeouts.max_backoff };
     let mut backoff = Duration::ZERO;
     let mut reported: Option<Instant> = None;
     while let Some(address) = stream.wait_until_needed().await {
-        tokio::time::sleep(backoff).await;
+        let began = Instant::now();
         let mut was_connected = false;
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
         // When the follower closes a stream, it may see the leader's resulting close first. That is not a failure.
         let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
         connection.on_end();
-        backoff = if was_connected { Duration::ZERO } else { policy.after(backoff) };
+        // Connections that break as soon as they are open count as failed attempts.
+        let has_worked = was_connected && began.elapsed() >= policy.max;
+        backoff = if has_worked { Duration::ZERO } else { policy.after(backoff) };
         match ended {
-            StreamEnd::Superseded => {}
+            StreamEnd::Superseded => backoff = Duration::ZERO,
             StreamEnd::Rejected(status) => {
                 core.connection_lost(stream.leader, &format!("it rejects this broker: {}", status.message()));
                 backoff = policy.max;
@@ -69,7 +70,20 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
                 }
             }
         }
+        if wait_to_reconnect(&stream, backoff).await {
+            backoff = backoff.min(MAX_UNINTERRUPTED_BACKOFF / 2);
+        }
     }
+}
+
+/// Waits for a random part of `backoff`, so that a leader's followers do not all reconnect together. Returns whether
+/// a change of the stream ended the wait.
+async fn wait_to_reconnect(stream: &FetchStream, backoff: Duration) -> bool {
+    let interrupted = async {
+        tokio::time::sleep(MAX_UNINTERRUPTED_BACKOFF).await;
+        stream.changed().await;
+    };
+    tokio::time::timeout(backoff.mul_f64(rand::random_range(0.5..=1.0)), interrupted).await.is_ok()
 }
 
 /// Runs one connection until it ends.
@@ -114,17 +128,24 @@ async fn until(core: &Core, at: Option<MonotonicTime>) {
 async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result<LeaderFrameReader, StreamEnd> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let broken = |error: &(dyn std::error::Error + 'static)| StreamEnd::Broken(raftsman_net::root_cause(error));
+    let timeouts = StreamTimeouts::of_session(core.config.session_timeout);
+    // The HTTP/2 windows are twice the largest credit, so that only the credit limits what a leader sends.
+    let window = 2 * core.config.credit_bytes as usize + core.config.extra_credit_bytes;
+    let window = window.clamp(MAX_HTTP2_FRAME_BYTES as usize, MAX_WINDOW_BYTES) as u32;
     let channel = raftsman_net::endpoint(&host_port)
         .map_err(|e| broken(&e))?
-        .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .initial_stream_window_size(window)
+        .initial_connection_window_size(window)
         .max_frame_size(MAX_HTTP2_FRAME_BYTES)
-        .connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, core.config.inter_broker_security.clone()))
+        .connect_with_connector(raftsman_net::connector(
+            timeouts.leader_silence,
+            core.config.inter_broker_security.clone(),
+        ))
         .await
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.
     let max_frame_bytes = core.config.frame_bytes + core.config.max_batch_bytes + MAX_FRAME_OVERHEAD_BYTES;
-    let replied = tokio::time::timeout(CONNECT_TIMEOUT, replicate(channel, frames, max_frame_bytes)).await;
+    let replied = tokio::time::timeout(timeouts.connect, replicate(channel, frames, max_frame_bytes)).await;
     match replied {
         Ok(Ok(incoming)) => Ok(incoming),
         Ok(Err(status)) => Err(ended(status)),

@@ -9,6 +9,7 @@ use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream};
+use crate::subscriptions::credit::Credit;
 use crate::wakes::HeldWakes;
 
 /// How often partitions whose subscription was rejected are checked, to resubscribe them after their backoff.
@@ -24,6 +25,7 @@ pub(crate) struct FollowerConnection {
     core: Arc<Core>,
     stream: Arc<FetchStream>,
     generation: u64,
+    credit: Credit,
     /// Followers that were rejected and will subscribe again in a moment.
     waiting: BTreeMap<TopicIdPartition, Arc<Partition>>,
     /// When to check the followers in `waiting`. Frames that arrive meanwhile do not postpone the check, so
@@ -45,6 +47,7 @@ impl FollowerConnection {
             core: Arc::clone(core),
             stream: Arc::clone(stream),
             generation,
+            credit: Credit::new(core.config.credit_bytes, &core.credit),
             waiting: BTreeMap::new(),
             retry_at: None,
         }
@@ -82,7 +85,7 @@ impl FollowerConnection {
             }
         }
         if bytes > 0 {
-            self.stream.return_credit(bytes);
+            self.stream.return_credit(self.credit.on_processed(bytes, self.core.now()));
         }
         if frame.probe > 0 {
             self.stream.on_probe(frame.probe);

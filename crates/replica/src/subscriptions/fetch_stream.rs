@@ -247,7 +247,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Gives the leader credit for `bytes` of records that were processed.
+    /// Gives the leader credit for `bytes` more of records.
     pub fn return_credit(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.credit = state.credit.saturating_add(u32::try_from(bytes).unwrap_or(u32::MAX));
@@ -278,6 +278,11 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
             self.changed.notified().await;
         }
         None
+    }
+
+    /// Completes when there is a new reason to connect, such as a new address or partition, or the stream is stopped.
+    pub async fn changed(&self) {
+        self.changed.notified().await;
     }
 
     /// The address to connect to, if a connection is needed.

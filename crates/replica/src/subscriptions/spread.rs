@@ -9,13 +9,25 @@ use crate::ReplicaConfig;
 /// The multiplier for Fibonacci hashing of partitions onto streams: 2³² divided by the golden ratio.
 const GOLDEN_STEP: u32 = 0x9e37_79b9;
 
+/// Up to this many leaders each get the full default number of streams.
+const MAX_UNSCALED_LEADERS: usize = 4;
+
 /// The number of streams to each leader.
 pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usize {
     let dynamic = image.broker_setting(config.broker_id, node::NUM_REPLICA_FETCHERS);
     dynamic
         .and_then(|count| usize::try_from(count).ok())
-        .unwrap_or(config.fetchers)
+        .unwrap_or_else(|| {
+            if config.scales_fetchers { scale(config.fetchers, image.brokers.len()) } else { config.fetchers }
+        })
         .clamp(1, node::MAX_REPLICA_FETCHERS)
+}
+
+/// Lowers the streams to each leader as the cluster grows, because the streams of many leaders already keep all
+/// threads busy. The result changes only when the number of leaders doubles, since a change reopens all streams.
+fn scale(fetchers: usize, brokers: usize) -> usize {
+    let leaders = brokers.saturating_sub(1).next_power_of_two();
+    (fetchers * MAX_UNSCALED_LEADERS).div_ceil(leaders).min(fetchers)
 }
 
 /// The index of a partition's stream.
@@ -34,6 +46,11 @@ mod tests {
     use raftsman_types::{TopicId, Uuid};
 
     use super::*;
+
+    #[test]
+    fn a_large_cluster_has_fewer_streams_to_each_leader() {
+        assert_eq!([0, 3, 5, 6, 9, 10, 17, 18, 100].map(|brokers| scale(8, brokers)), [8, 8, 8, 4, 4, 2, 2, 1, 1]);
+    }
 
     #[test]
     fn the_partitions_of_one_leader_are_spread_evenly_in_clusters_of_any_size() {

@@ -271,6 +271,8 @@ impl Cluster {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let mut config = ReplicaConfig::new(BrokerId(id));
         config.session_timeout = Duration::from_secs(3600);
+        config.io_threads = 3;
+        config.extra_credit_bytes = 16 << 20;
         (self.configure)(&mut config);
         let link = Arc::new(Link(Arc::clone(&self.controller)));
         let manager = ReplicaManager::open(config, directories, link, runtime.handle().clone()).unwrap();

@@ -62,6 +62,45 @@ fn a_failed_write_returns_a_storage_error() {
 }
 
 #[test]
+fn a_writer_writes_a_large_append_but_only_a_flush_commits_it() {
+    let (cluster, memory) = with_memory(1, 1);
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    let directory = &cluster.manager(1).inner.directories[0];
+    cluster.manager(1).inner.stop_working();
+    cluster.manager(1).inner.drivers.join();
+    cluster.manager(1).append(AT, batch(&[&"b".repeat(100_000)]), Acks::All, AppendOrigin::Client).unwrap();
+    directory.writers.join();
+    let files = memory.list(&cluster.path(1).join("orders-0")).unwrap();
+    assert!(files.iter().any(|file| file.length > 100_000), "{files:?}");
+    assert_eq!(cluster.values(1), ["a"]);
+}
+
+#[test]
+fn a_fault_among_concurrent_writes_and_syncs_loses_no_acknowledged_record() {
+    let values: Vec<String> = (0..8).map(|i| i.to_string().repeat(70_000)).collect();
+    let faults = [Fault::PowerCut, Fault::Error(ErrorKind::Other)];
+    for (fault, skip) in faults.into_iter().flat_map(|fault| (0..8).map(move |skip| (fault, skip))) {
+        let (mut cluster, memory) = with_memory(1, 1);
+        cluster.produce(1, Acks::All, &["a"]).unwrap();
+        memory.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
+        let append = |value: &String| cluster.manager(1).append(AT, batch(&[value]), Acks::All, AppendOrigin::Client);
+        let appended: Vec<_> = values.iter().map_while(|value| append(value).ok()).collect();
+        let commits = appended.into_iter().map(|appended| cluster.committed(1, appended, Duration::from_secs(60)));
+        let acked = commits.take_while(Result::is_ok).count();
+        cluster.manager(1).inner.stop_working();
+        cluster.manager(1).inner.drivers.join();
+        cluster.manager(1).inner.directories[0].writers.join();
+        memory.disarm();
+        memory.crash();
+        cluster.kill(1);
+        cluster.boot(1);
+        cluster.controller.elect(1, &[1]);
+        cluster.produce(1, Acks::All, &["z"]).unwrap();
+        assert!(cluster.values(1)[1..].starts_with(&values[..acked]), "{fault:?} after {skip} changes");
+    }
+}
+
+#[test]
 fn a_power_failure_of_the_leader_loses_no_acknowledged_record() {
     let (mut cluster, memory) = with_memory(2, 1);
     for value in ["a", "b", "c"] {

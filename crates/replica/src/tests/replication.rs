@@ -111,6 +111,10 @@ fn a_batch_larger_than_a_frame_and_the_credit_is_replicated() {
     cluster.produce(1, Acks::All, &[&large]).unwrap();
     cluster.produce(1, Acks::All, &[&large, "small"]).unwrap();
     assert_eq!(cluster.values(1), [&large, &large, "small"]);
+    await_condition("the credit has grown", || {
+        cluster.produce(1, Acks::All, &[&large]).unwrap();
+        cluster.manager(2).extra_credit_bytes() > 0
+    });
 }
 
 #[test]

@@ -6,7 +6,7 @@ use raftsman_settings::node;
 
 use super::share_groups::{min_insync_replicas, replication_factor};
 use crate::memory::{budgets, memory_limit};
-use crate::network::{Machine, replica_fetchers};
+use crate::network::{Machine, io_threads, replica_fetchers};
 
 /// The values that DescribeConfigs has to return for settings whose value in force is neither the
 /// one in the file nor the default, but derived from the machine, from other settings or from a
@@ -51,6 +51,8 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
     let derived = unless_given.into_iter().filter(|(name, _)| config.settings.keys().all(|(given, _)| given != *name));
     let fetchers = replica_fetchers(&config.settings, Machine::detect());
     let fetchers = fetchers.map(|count| (node::NUM_REPLICA_FETCHERS.name(), count.to_string()));
+    let writers = io_threads(&config.settings, Machine::detect());
+    let writers = writers.map(|count| (node::NUM_IO_THREADS.name(), count.to_string()));
     let memory = budgets(&config.settings, memory_limit()).into_iter().flat_map(|budgets| {
         [
             (node::QUEUED_MAX_RESPONSE_BYTES.name(), budgets.responses),
@@ -60,7 +62,7 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         ]
     });
     let memory = memory.map(|(name, value)| (name, value.to_string()));
-    always.into_iter().chain(share_topic).chain(fetchers).chain(memory).chain(derived).collect()
+    always.into_iter().chain(share_topic).chain(fetchers).chain(writers).chain(memory).chain(derived).collect()
 }
 
 fn list(entries: impl Iterator<Item = String>) -> String {

@@ -2,6 +2,7 @@
 
 mod consumer_groups;
 mod in_force;
+mod name_filter;
 mod share_groups;
 mod streams_groups;
 
@@ -21,13 +22,14 @@ use raftsman_types::{BrokerId, DirectoryId};
 
 use self::consumer_groups::consumer_groups;
 pub(crate) use self::in_force::in_force;
+use self::name_filter::name_filter;
 use self::share_groups::share_groups;
 use self::streams_groups::streams_groups;
 use crate::directories::Directories;
 use crate::initial_controllers::initial_controllers;
 use crate::logging;
 use crate::memory::{budgets, memory_limit};
-use crate::network::{Machine, controller_listener, network, replica_fetchers};
+use crate::network::{Machine, controller_listener, io_threads, network, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
 
@@ -83,6 +85,8 @@ pub(crate) fn broker_config(
         max_fetch_sessions: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         fetchers: replica_fetchers(settings, Machine::detect())?,
+        scales_fetchers: !settings.is_given(node::NUM_REPLICA_FETCHERS),
+        io_threads: io_threads(settings, Machine::detect())?,
         recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
         catch_up_bytes: settings.number(node::REPLICA_FETCH_MAX_BYTES)?,
         log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),
@@ -92,6 +96,8 @@ pub(crate) fn broker_config(
         durability: settings.get(node::LOG_DURABILITY).unwrap_or_default(),
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+        lag_groups: name_filter(settings, node::METRICS_LAG_GROUP_INCLUDE, node::METRICS_LAG_GROUP_EXCLUDE)?,
+        lag_topics: name_filter(settings, node::METRICS_LAG_TOPIC_INCLUDE, node::METRICS_LAG_TOPIC_EXCLUDE)?,
         serves_schemas: config.registry.is_some(),
         memory: budgets(settings, memory_limit())?,
         token_key: token_key(settings),

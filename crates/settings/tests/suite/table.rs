@@ -152,8 +152,8 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
     assert!(rejected(keystore, "/new.p12", Cluster).is_some_and(|message| message.contains("broker id")));
     assert!(rejected(keystore, "${env:HOME}", Broker).is_some_and(|message| message.contains("placeholder")));
     assert!(rejected("ssl.client.auth", "required", Broker).is_some());
-    assert_eq!(rejected("num.io.threads", "2", Cluster), None, "without effect, as in files");
-    assert!(rejected("num.io.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
+    assert_eq!(rejected("background.threads", "2", Cluster), None, "without effect, as in files");
+    assert!(rejected("background.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
     assert_eq!(rejected("a.plugins.own", "2", Broker), None, "as in Kafka");
     assert_eq!(
         rejected("log.retention.hours", "x", Cluster).as_deref(),

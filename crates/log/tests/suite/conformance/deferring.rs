@@ -158,3 +158,33 @@ fn appends_are_written_at_once_without_a_memory_budget() {
     drop(rig);
     assert_eq!(budget.used_bytes(), 0);
 }
+
+#[test]
+fn an_early_write_during_a_flush_is_not_counted_as_flushed() {
+    let mut rig = deferring();
+    rig.append_batches(2, 3);
+    assert!(!rig.log.request_early_write(), "small appends are left to the journal");
+    let flushed = rig.all();
+    let ticket = rig.log.begin_flush().unwrap();
+    ticket.sync().unwrap();
+    rig.append_batches(100, 100);
+    assert!(rig.log.request_early_write() && !rig.log.request_early_write());
+    rig.log.begin_early_write().unwrap().unwrap()().unwrap();
+    assert!(rig.content(LOG).len() > 64 << 10);
+    assert_eq!(rig.log.complete_flush(ticket).unwrap(), 6);
+    rig.fs.crash();
+    rig.open_again(false, 0);
+    assert_eq!(rig.all(), flushed);
+}
+
+#[test]
+fn a_flush_retries_a_failed_early_write_only_if_the_disk_was_full() {
+    for (kind, flushed) in [(std::io::ErrorKind::StorageFull, Some(6)), (std::io::ErrorKind::Other, None)] {
+        let mut rig = deferring();
+        rig.append_batches(2, 3);
+        let write = rig.log.begin_early_write().unwrap().unwrap();
+        rig.fs.inject(FaultPlan { target: FaultTarget::Write, skip: 0, fault: Fault::Error(kind) });
+        assert!(write().is_err());
+        assert_eq!(rig.log.flush(NOW).ok(), flushed);
+    }
+}

@@ -1,5 +1,8 @@
 use crate::table::*;
 
+/// Higher values of `num.io.threads` are reduced to this.
+pub const MAX_IO_THREADS: usize = 16;
+
 settings! {
     OfNode:
     PROCESS_ROLES: List = "process.roles", list_of(&["broker", "controller"]), "broker,controller", AtStart, Live;
@@ -33,6 +36,14 @@ settings! {
         "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. Disabled by default."
     METRICS_BEARER_TOKEN: String = "metrics.bearer.token", PASSWORD, none, AtStart, Live WhereSet;
         "Bearer token required for /metrics, unless the client presents a certificate."
+    METRICS_LAG_GROUP_INCLUDE: String = "metrics.lag.group.include", TEXT, none, AtStart, Live WhereSet;
+        "Regular expression for the groups that have consumer lag metrics. By default, all do."
+    METRICS_LAG_GROUP_EXCLUDE: String = "metrics.lag.group.exclude", TEXT, none, AtStart, Live WhereSet;
+        "Regular expression for the groups that have no consumer lag metrics, even if they are included."
+    METRICS_LAG_TOPIC_INCLUDE: String = "metrics.lag.topic.include", TEXT, none, AtStart, Live WhereSet;
+        "Regular expression for the topics that have consumer lag metrics. By default, all do."
+    METRICS_LAG_TOPIC_EXCLUDE: String = "metrics.lag.topic.exclude", TEXT, none, AtStart, Live WhereSet;
+        "Regular expression for the topics that have no consumer lag metrics, even if they are included."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet;
         "host:port of the web console, or none. With SASL/PLAIN, no TLS and no authorizer, the console is disabled \
          unless this setting or console.login.enable is set."
@@ -66,8 +77,9 @@ settings! {
         "Transfers partition leadership to other brokers before shutdown."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;
         "Threads for background tasks."
-    NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", NotYet, Idle;
-        "Request handler threads."
+    NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", Running, Live;
+        "Threads per log directory that write large appends, including the flush thread, at most 16. By default \
+         there is one for every two CPU cores."
     NUM_RECOVERY_THREADS_PER_DATA_DIR: i32 = "num.recovery.threads.per.data.dir", int(1), "2", NotYet, Live;
         "Threads per log directory that load logs at startup and recover them after an unclean shutdown."
     REQUEST_TIMEOUT_MS: i32 = "request.timeout.ms", INT, "30000", AtStart, Idle;

@@ -31,7 +31,7 @@ settings! {
         "Listeners that open before the authorizer is ready."
     NUM_NETWORK_THREADS: i32 = "num.network.threads", int(1), "3", Running, Live;
         "Threads that handle connections and process requests. The default is raised to twice \
-         num.replica.fetchers, and capped at the number of CPU cores."
+         num.replica.fetchers and to half the CPU cores (up to 32), and capped at the number of CPU cores."
     MAX_CONNECTIONS: i32 = "max.connections", int(0), "2147483647", Running, Live;
         "Maximum client connections across all listeners, capped at half the open file limit. \
          listener.name.NAME.max.connections adds a per-listener limit."

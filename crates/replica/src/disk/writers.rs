@@ -1,0 +1,81 @@
+//! The threads that write a log directory's large appends while its flush thread syncs earlier ones.
+//!
+//! Writers only save the flush thread work. They never sync and never advance an offset, and a flush writes whatever
+//! they have not written yet. Durability therefore does not depend on whether or when a writer runs.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{Sender, channel};
+use std::thread::JoinHandle;
+
+use parking_lot::Mutex;
+use raftsman_settings::node::MAX_IO_THREADS;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+#[derive(Default)]
+pub(crate) struct Writers {
+    count: AtomicUsize,
+    threads: [Mutex<Writer>; MAX_IO_THREADS - 1],
+}
+
+#[derive(Default)]
+enum Writer {
+    #[default]
+    Unused,
+    Running(Sender<Job>, JoinHandle<()>),
+    Stopped,
+}
+
+impl Writers {
+    pub fn new(io_threads: usize) -> Writers {
+        let writers = Writers::default();
+        writers.resize(io_threads);
+        writers
+    }
+
+    /// Applies `num.io.threads`, which includes the flush thread.
+    pub fn resize(&self, io_threads: usize) {
+        self.count.store(io_threads.clamp(1, MAX_IO_THREADS) - 1, Ordering::Relaxed);
+    }
+
+    pub fn count(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    /// Queues a job for one writer, which is started by its first job. A stopped writer drops the job.
+    pub fn queue(&self, index: usize, job: Job) {
+        let mut writer = self.threads[index].lock();
+        if matches!(*writer, Writer::Unused) {
+            *writer = start_writer();
+        }
+        if let Writer::Running(jobs, _) = &*writer
+            && jobs.send(job).is_err()
+        {
+            tracing::debug!("a segment writer has ended");
+        }
+    }
+
+    /// Ends the threads, and waits for their queued jobs.
+    pub fn join(&self) {
+        for writer in &self.threads {
+            let writer = std::mem::replace(&mut *writer.lock(), Writer::Stopped);
+            let Writer::Running(jobs, thread) = writer else { continue };
+            drop(jobs);
+            if thread.join().is_err() {
+                tracing::error!("a segment writer panicked");
+            }
+        }
+    }
+}
+
+fn start_writer() -> Writer {
+    let (sender, jobs) = channel::<Job>();
+    let thread = std::thread::Builder::new().name("segment-writer".to_owned());
+    match thread.spawn(move || jobs.into_iter().for_each(|job| job())) {
+        Ok(thread) => Writer::Running(sender, thread),
+        Err(error) => {
+            tracing::warn!("a segment writer cannot be started, so the flush thread does its work: {error}");
+            Writer::Stopped
+        }
+    }
+}
