@@ -61,8 +61,14 @@ fn prometheus_accepts_the_metrics_the_alerts_and_its_settings() {
 fn pages_of_a_used_cluster() -> Vec<String> {
     let bucket = tempfile::tempdir().expect("a temporary folder can be made");
     let url = format!("file://{}", bucket.path().display());
-    let settings =
-        [("remote.log.storage.system.enable", "true"), ("remote.storage.url", &url), ("backup.interval.ms", "500")];
+    let settings = [
+        ("remote.log.storage.system.enable", "true"),
+        ("remote.storage.url", &url),
+        ("backup.interval.ms", "500"),
+        ("metrics.lag.group.include", "read.*"),
+        ("metrics.lag.group.exclude", ".*-test"),
+        ("metrics.lag.topic.exclude", "copied|order"),
+    ];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(2, &settings));
     let mut addresses = Vec::new();
     for node in &mut cluster.nodes {
@@ -122,8 +128,11 @@ async fn use_cluster(bootstrap: &str) {
         }
     }
     let at = |partition| TopicPartition { topic: "orders".into(), partition };
-    let offsets = (0..PARTITIONS).map(|partition| (at(partition), READ)).collect();
-    client.alter_offsets("readers", &offsets).await.expect("offsets can be committed");
+    let excluded = TopicPartition { topic: "copied".into(), partition: 0 };
+    let offsets = (0..PARTITIONS).map(at).chain([excluded]).map(|partition| (partition, READ)).collect();
+    for group in ["proofreaders", "readers-test", "readers"] {
+        client.alter_offsets(group, &offsets).await.expect("offsets can be committed");
+    }
     let mut consumer = Consumer::new(client.clone(), ConsumerOptions::default());
     consumer.assign(vec![(at(0), StartAt::Earliest)]).await.expect("a partition can be assigned");
     while consumer.poll(Duration::from_secs(1)).await.expect("records can be read").is_empty() {}
@@ -148,6 +157,8 @@ fn check_backlog(pages: &[String]) {
         let age = value("kafka_consumergroup_lag_seconds");
         assert!((AGE.as_secs_f64()..AGE.as_secs_f64() + 600.0).contains(&age), "{age}");
     }
+    let offsets = pages.concat().matches("\nkafka_consumergroup_current_offset{").count();
+    assert_eq!(offsets, PARTITIONS as usize, "the other groups and topics are filtered out");
     let written = "kafka_server_brokertopicmetrics_messagesin_total{topic=\"orders\"}";
     assert_eq!(sum(pages, written), f64::from(PARTITIONS * 10));
     assert_eq!(sum(pages, ACTIVE_CONTROLLERS), 1.0);

@@ -21,13 +21,16 @@ pub struct GroupLag {
     pub unread: Option<ConsumerLag>,
 }
 
-/// The lag of every group that this broker coordinates. Each group has one coordinator, so no group is reported by two
-/// brokers.
+/// The lag of every group that this broker coordinates and the `metrics.lag.*` settings select. Each group has one
+/// coordinator, so no group is reported by two brokers.
 pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     let image = state.metadata.load();
     let mut lags = Vec::new();
     let mut positions = Vec::new();
     for committed in state.coordinator.committed_offsets() {
+        if !state.config.lag_groups.matches(&committed.group) || !state.config.lag_topics.matches(&committed.topic) {
+            continue;
+        }
         let Some(topic) = image.topic_by_name(&committed.topic) else { continue };
         // The offset may belong to a deleted topic with the same name.
         let is_other = committed.topic_id != TopicId::ZERO && committed.topic_id != topic.id;

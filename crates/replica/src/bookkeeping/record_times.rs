@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -12,7 +12,7 @@ const KEPT: Duration = Duration::from_secs(300);
 
 /// A cache of record timestamps that were read from log files, so that a stalled consumer's lag costs only one lookup.
 #[derive(Debug, Default)]
-pub(crate) struct RecordTimes(Mutex<HashMap<Position, KnownTime>>);
+pub(crate) struct RecordTimes(Mutex<BTreeMap<Position, KnownTime>>);
 
 #[derive(Debug)]
 struct KnownTime {
@@ -26,6 +26,13 @@ impl RecordTimes {
         let found = known.get_mut(&position)?;
         found.asked = now;
         Some(found.time_ms)
+    }
+
+    /// Estimates the time at a position with `unread` records from the closest earlier record whose time is known. That
+    /// record must be within a tenth of `unread`, so that a consumer that has caught up does not keep its old lag.
+    pub fn estimate(&self, (at, offset): Position, unread: i64) -> Option<i64> {
+        let earliest = offset.saturating_sub(unread.max(0) / 10);
+        self.0.lock().range((at, earliest)..=(at, offset)).next_back().map(|(_, known)| known.time_ms)
     }
 
     pub fn put(&self, position: Position, time_ms: i64, now: MonotonicTime) {
@@ -42,6 +49,20 @@ mod tests {
     use raftsman_types::TopicId;
 
     use super::*;
+
+    #[test]
+    fn an_estimate_comes_from_a_close_earlier_record_of_the_same_partition() {
+        let times = RecordTimes::default();
+        let at = |partition| TopicIdPartition { topic_id: TopicId::ZERO, partition };
+        times.put((at(0), 100), 10, MonotonicTime::default());
+        times.put((at(0), 110), 20, MonotonicTime::default());
+        for (offset, unread, expected) in
+            [(99, 1000, None), (105, 1000, Some(10)), (120, 1000, Some(20)), (120, 99, None)]
+        {
+            assert_eq!(times.estimate((at(0), offset), unread), expected, "{offset} with {unread} unread");
+        }
+        assert_eq!(times.estimate((at(1), 120), i64::MAX), None);
+    }
 
     #[test]
     fn cached_timestamps_expire_when_unused() {

@@ -3,7 +3,7 @@
 //! The number comes from the replica's state. The age needs the record's timestamp. It comes from
 //! the recent records in memory, from an earlier lookup of the same record, or from the log's files
 //! if they are in the page cache. Any other timestamp is read from the disk after the response, for
-//! the next request.
+//! the next request. If the consumer has advanced a little by then, that timestamp serves as an estimate.
 
 mod remote;
 
@@ -120,6 +120,7 @@ impl ReplicaManager {
         times.forget_old(now);
         let deadline = Instant::now() + FILE_LOOKUPS;
         let mut missing = Vec::new();
+        let mut estimated = Vec::new();
         let mut look = |partition: &Partition, offset: Offset| {
             let ahead = partition.ahead_of(offset)?;
             if ahead.records == 0 {
@@ -129,17 +130,25 @@ impl ReplicaManager {
             let known = ahead.time_ms.or_else(|| times.get(first, now));
             let time_ms = known.or_else(|| {
                 let found = if Instant::now() < deadline { partition.time_of(ahead.first).ok() } else { None };
-                match found {
-                    Some(time_ms) => times.put(first, time_ms.unwrap_or(-1), now),
+                if let Some(time_ms) = found {
+                    times.put(first, time_ms.unwrap_or(-1), now);
+                    return time_ms;
+                }
+                let estimate = times.estimate(first, ahead.records);
+                match estimate {
+                    Some(_) => estimated.push(first),
                     None => missing.push(first),
                 }
-                found.flatten()
+                estimate
             });
             let age = time_ms.filter(|time_ms| *time_ms >= 0).map(|time_ms| wall.0.saturating_sub(time_ms).max(0));
             Some(ConsumerLag { records: ahead.records, age: age.map(|ms| Duration::from_millis(ms.unsigned_abs())) })
         };
         let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
-        (lag.collect(), missing)
+        let lag = lag.collect();
+        // The time for disk reads is limited, so positions without an estimate come first.
+        missing.extend(estimated);
+        (lag, missing)
     }
 
     /// Reads the time of a record from the disk and stores it for the next request.
