@@ -20,7 +20,7 @@ use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage, salvage, set_aside};
 use crate::service::{
-    ControllerService, Driver, Input, LoadSurvey, RunningNotice, survey_while_leading, track_member_addresses,
+    ControllerService, Driver, Input, LoadSurvey, RunningNotice, Workers, survey_while_leading, track_member_addresses,
 };
 
 /// The capacity of the driver's input queue, and of the actor's request queue.
@@ -105,8 +105,8 @@ impl Controller {
         Box::pin(salvage(&config.metadata_dir))
     }
 
-    /// Opens the metadata directory and starts the controller on two threads: one for Raft and all
-    /// connections to other nodes, one for decisions. Returns before the controller belongs to a
+    /// Opens the metadata directory and starts the controller on four threads: for Raft and all connections to other
+    /// nodes, for the actor, for decisions and for metadata streams. Returns before the controller belongs to a
     /// cluster: see [`ControllerHandle::watch_health`]. Without `clients` the listener only speaks
     /// gRPC.
     ///
@@ -125,7 +125,8 @@ impl Controller {
         let (inputs, input_receiver) = mpsc::channel(INPUT_LIMIT);
         let (active, active_receiver) = watch::channel(false);
         let (stop, stopped) = oneshot::channel();
-        let decide_runtime = runtime().map_err(StartError::Thread)?;
+        let (decisions, decision_thread) = spawn("decisions", wait_for_driver(active_receiver.clone()))?;
+        let (background, background_thread) = spawn("metadata-feed", wait_for_driver(active_receiver.clone()))?;
         let actor = actor_config(&config);
         let loads = LoadSurvey::new(config.inter_broker_security.clone());
         let raft = RaftThread {
@@ -133,36 +134,24 @@ impl Controller {
             listener,
             active: active_receiver,
             inputs,
-            feeders: decide_runtime.handle().clone(),
+            feeders: background.clone(),
             health,
             clients: clients.clone(),
         };
         let (ready, readiness) = std::sync::mpsc::sync_channel(1);
-        let raft_thread = runtime()
-            .and_then(|runtime| spawn("raft", runtime, raft.run(storage, ready, stopped)))
-            .map_err(StartError::Thread);
+        let (_, raft_thread) = spawn("raft", Box::pin(raft.run(storage, ready, stopped)))?;
         // The Raft thread reports readiness once it has read its log. If the thread exits earlier, `recv` fails.
-        let started = raft_thread.and_then(|thread| match readiness.recv() {
-            Ok(Ok((quorum, states))) => Ok((thread, quorum, states)),
-            Ok(Err(error)) => Err(error),
-            Err(_) => Err(StartError::Raft("Raft stopped during startup".to_owned())),
-        });
-        let (raft_thread, quorum, states) = match started {
-            Ok(started) => started,
-            Err(error) => {
-                // Dropping a runtime blocks, which tokio does not allow in an async task.
-                decide_runtime.shutdown_background();
-                return Err(error);
-            }
-        };
+        let stopped_early = |_| StartError::Raft("Raft stopped during startup".to_owned());
+        let (quorum, states) = readiness.recv().map_err(stopped_early)??;
         let weak_quorum = Arc::downgrade(&quorum);
         let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone());
-        let driver = Driver::run(quorum, actor, loads, input_receiver, states, active);
-        let decide_thread = spawn("controller", decide_runtime, driver).map_err(StartError::Thread)?;
+        let driver =
+            Driver::run(quorum, actor, loads, Workers { decisions, background }, input_receiver, states, active);
+        let (_, actor_thread) = spawn("controller", Box::pin(driver))?;
         Ok(ControllerHandle {
             health: health_receiver,
             stop: Some(stop),
-            threads: vec![raft_thread, decide_thread],
+            threads: vec![raft_thread, actor_thread, decision_thread, background_thread],
             clients: Clients(clients),
             metrics,
             quorum: weak_quorum,
@@ -218,11 +207,20 @@ fn runtime() -> io::Result<Runtime> {
         .build()
 }
 
-fn spawn(name: &str, runtime: Runtime, work: impl Future<Output = ()> + Send + 'static) -> io::Result<JoinHandle<()>> {
-    std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(move || {
+/// Starts a thread with its own runtime, which ends when `work` does.
+fn spawn(name: &str, work: BoxFuture<'static, ()>) -> Result<(Handle, JoinHandle<()>), StartError> {
+    let runtime = runtime().map_err(StartError::Thread)?;
+    let handle = runtime.handle().clone();
+    let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(move || {
         block_on(&runtime, work);
         runtime.shutdown_timeout(STOP_TIMEOUT);
-    })
+    });
+    Ok((handle, thread.map_err(StartError::Thread)?))
+}
+
+/// Completes when the driver, which owns the channel's sender, has ended.
+fn wait_for_driver(mut active: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    Box::pin(async move { while active.changed().await.is_ok() {} })
 }
 
 fn actor_config(config: &ControllerConfig) -> ActorConfig {

@@ -2,10 +2,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 use raftsman_rpc::ConvertError;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{MetadataUpdate, SnapshotPart, WatchMetadataRequest, metadata_update::Update};
+use raftsman_rpc::metadata::Batch;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::Streaming;
@@ -13,7 +15,8 @@ use tonic::Streaming;
 use super::BrokerStatus;
 use super::controller::{AttemptError, Controllers, Purpose, classify};
 
-const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
+/// The size of the largest entry that is replayed on the thread that sends heartbeats.
+const MAX_INLINE_BYTES: usize = 16 << 10;
 /// The maximum size of one metadata update. Snapshot chunks and log entries are much smaller than this.
 const MAX_UPDATE_BYTES: usize = 16 << 20;
 
@@ -139,7 +142,7 @@ impl MetadataWatch {
             position: self.image.position().map(Into::into),
         };
         let mut rpc = Rpc::new(channel).max_decoding_message_size(MAX_UPDATE_BYTES);
-        match tokio::time::timeout(OPEN_TIMEOUT, rpc.watch_metadata(request)).await {
+        match tokio::time::timeout(self.controllers.timers.attempt_timeout(), rpc.watch_metadata(request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(classify(address, &status)),
             Err(_) => Err(AttemptError::Unknown(format!("{address}: the request timed out"))),
@@ -147,21 +150,21 @@ impl MetadataWatch {
     }
 
     async fn apply(&mut self, update: MetadataUpdate) -> Result<(), WatchError> {
-        match update.update {
-            Some(Update::Snapshot(part)) => self.take_snapshot_part(part).await,
-            Some(Update::Batch(batch)) => self.replay(&MetadataEntry::try_from(&batch)?),
-            // The update comes from a newer version and its content is unknown. Skipping it would be unsafe.
-            None => Err(ConvertError::UnknownRecord.into()),
+        // An update from a newer version has unknown content. Skipping it would be unsafe.
+        match update.update.ok_or(ConvertError::UnknownRecord)? {
+            Update::Snapshot(part) => self.take_snapshot_part(SnapshotPart::from_bytes(part)?).await?,
+            Update::Batch(batch) => {
+                let image = self.image.clone();
+                self.image = if batch.len() > MAX_INLINE_BYTES {
+                    off_thread(move || replay(image, batch)).await?
+                } else {
+                    replay(image, batch)?
+                };
+            }
         }
-    }
-
-    fn replay(&mut self, entry: &MetadataEntry) -> Result<(), WatchError> {
-        let is_activation = matches!(entry.records[..], [MetadataRecord::Activate { .. }]);
-        if entry.base_version > self.image.version && !is_activation {
-            return Err(WatchError::Gap { have: self.image.version, got: entry.base_version });
-        }
-        self.image.replay(entry);
         self.offer();
+        // Heartbeats share this thread, and many more updates may have arrived already.
+        tokio::task::yield_now().await;
         Ok(())
     }
 
@@ -178,13 +181,7 @@ impl MetadataWatch {
         }
         let version = part.version;
         let records = std::mem::take(&mut self.snapshot);
-        // The image is built on another thread, because a large snapshot would delay heartbeats on this one.
-        let built = tokio::task::spawn_blocking(move || MetadataImage::from_snapshot(version, records)).await;
-        match built {
-            Ok(image) => self.image = image,
-            Err(error) => return Err(WatchError::Attempt(AttemptError::Unknown(error.to_string()))),
-        }
-        self.offer();
+        self.image = off_thread(move || Ok(MetadataImage::from_snapshot(version, records))).await?;
         Ok(())
     }
 
@@ -193,4 +190,22 @@ impl MetadataWatch {
             self.offered.send_replace(Arc::new(self.image.clone()));
         }
     }
+}
+
+fn replay(mut image: MetadataImage, batch: Bytes) -> Result<MetadataImage, WatchError> {
+    let entry = MetadataEntry::try_from(&Batch::from_bytes(batch)?)?;
+    let is_activation = matches!(entry.records[..], [MetadataRecord::Activate { .. }]);
+    if entry.base_version > image.version && !is_activation {
+        return Err(WatchError::Gap { have: image.version, got: entry.base_version });
+    }
+    image.replay(&entry);
+    Ok(image)
+}
+
+/// Builds an image on another thread, because a large change would delay heartbeats on this one.
+async fn off_thread(
+    build: impl FnOnce() -> Result<MetadataImage, WatchError> + Send + 'static,
+) -> Result<MetadataImage, WatchError> {
+    let built = tokio::task::spawn_blocking(build).await;
+    built.map_err(|error| WatchError::Attempt(AttemptError::Unknown(error.to_string())))?
 }

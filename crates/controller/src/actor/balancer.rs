@@ -1,9 +1,10 @@
 use std::time::Duration;
 
 use raftsman_metadata::{MetadataImage, StaticSettings};
+use raftsman_settings::node;
 use raftsman_types::MonotonicTime;
 
-use crate::decide::{MAX_CONCURRENT_MOVES, ProposedMove, moves_under_way, settings_to_adopt};
+use crate::decide::{MAX_MOVES_PER_BROKER, ProposedMove, moves_under_way, settings_to_adopt};
 
 /// The interval between balancer steps while replicas are moving.
 const STEP_INTERVAL: Duration = Duration::from_secs(1);
@@ -15,6 +16,8 @@ const IDLE_PLAN_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) struct Balancer {
     next: Option<MonotonicTime>,
     is_planning: bool,
+    /// The number of running and proposed moves when the last plan finished.
+    planned_moves: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,13 +33,12 @@ pub(super) enum BalancerStep {
 impl Balancer {
     /// Returns what the balancer should do next. Call this after every event while the controller is active.
     pub fn step(&mut self, now: MonotonicTime, image: &MetadataImage, file: &StaticSettings) -> BalancerStep {
-        let settings = image.balancer();
         if settings_to_adopt(image, file).next().is_some() {
             return BalancerStep::CleanUp;
         }
-        if !settings.is_enabled {
+        if image.cluster_setting(node::BALANCER_ENABLE) != Some(true) {
             self.next = None;
-            return if settings.moves.is_empty() { BalancerStep::Wait } else { BalancerStep::CleanUp };
+            return if image.balancer().moves.is_empty() { BalancerStep::Wait } else { BalancerStep::CleanUp };
         }
         let due = *self.next.get_or_insert(now + STEP_INTERVAL);
         if self.is_planning || now < due {
@@ -44,7 +46,7 @@ impl Balancer {
         }
         self.next = Some(now + STEP_INTERVAL);
         // Planning is expensive, so wait until several new moves can start.
-        if moves_under_way(image) > MAX_CONCURRENT_MOVES / 2 {
+        if moves_under_way(image) > self.planned_moves.max(MAX_MOVES_PER_BROKER) / 2 {
             return BalancerStep::Wait;
         }
         self.is_planning = true;
@@ -54,6 +56,7 @@ impl Balancer {
     /// Schedules the next step after a plan has finished. Returns whether `decide` has something to do.
     pub fn on_plan_finished(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
         self.is_planning = false;
+        self.planned_moves = moves_under_way(image) + moves.len();
         let has_work = !moves.is_empty() || !image.balancer().moves.is_empty();
         self.next = Some(now + if has_work { STEP_INTERVAL } else { IDLE_PLAN_INTERVAL });
         has_work

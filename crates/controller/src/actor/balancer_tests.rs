@@ -4,7 +4,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 use raftsman_settings::node;
 use raftsman_types::Caller;
 
-use super::tests::{Bench, create, register};
+use super::tests::{Bench, create, create_on, register};
 use super::*;
 use crate::decide::{Forwarded, KafkaRequest, LoadFigures, propose_moves};
 use crate::heartbeat::{SessionEvent, StreamId};
@@ -64,10 +64,32 @@ fn the_balancer_plans_while_it_is_on_and_cancels_its_moves_when_it_is_switched_o
 }
 
 #[test]
+fn concurrent_moves_follow_the_cluster_size_but_are_limited_for_each_broker() {
+    for (loaded, empty, expected) in [(2, 2, 10), (10, 10, 40), (19, 1, 10), (1, 19, 10)] {
+        let mut bench = Bench::with_broker();
+        for id in 2..=loaded + empty {
+            bench.ask(register(id));
+            bench.commit_all();
+            bench.unfence(id);
+        }
+        for index in 0..400 {
+            bench.ask(create_on(&bench, &format!("t{index}"), &[1 + index % loaded]));
+            bench.commit_all();
+        }
+        switch_balancer(&mut bench, "true");
+        for _ in 0..2 {
+            bench.step(Event::MovesPlanned(propose_moves(&bench.log, &LoadFigures::default())));
+            bench.commit_all();
+            assert_eq!(bench.log.balancer().moves.len(), expected, "{loaded} loaded and {empty} empty brokers");
+        }
+    }
+}
+
+#[test]
 fn static_balancer_settings_apply_until_dynamic_ones_are_set() {
     let mut bench = Bench::with_broker();
     let file = [(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "80".to_owned())];
-    bench.actor.config.settings.file = file.into();
+    Arc::make_mut(&mut bench.actor.config).settings.file = file.into();
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 95, "the balancer is off");
 
@@ -75,7 +97,10 @@ fn static_balancer_settings_apply_until_dynamic_ones_are_set() {
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 80);
 
-    bench.actor.config.settings.file.insert(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "70".to_owned());
+    Arc::make_mut(&mut bench.actor.config)
+        .settings
+        .file
+        .insert(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "70".to_owned());
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 80);
 }

@@ -1,18 +1,18 @@
 //! Turns queued requests into metadata log entries, and schedules the follow-up work of each decision.
 
 use raftsman_metadata::{MetadataEntry, QuotaKind};
-use raftsman_net::panics::contain;
-use raftsman_types::{ErrorCode, MonotonicTime};
-use rand::Rng;
+use raftsman_quota::Quota;
+use raftsman_types::MonotonicTime;
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 
 use super::pipeline::{Origin, Parked};
-use super::reports::CurrentReports;
-use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
-use crate::decide::{self, BrokerReference, DecisionContext, Outcome, Reply, Request, RequestError};
+use super::{Actor, Effect, FinishedDecision, InFlight, PendingDecision, Phase, ProposalId};
+use crate::decide::{self, BrokerReference, Outcome, Reply, Request};
 
 impl<R: Rng> Actor<R> {
-    /// Proposes this controller's activation if it is due. Once active, decides queued requests until the pipeline is
-    /// full, and proposes the next entry to Raft if none is in flight.
+    /// Proposes this controller's activation if it is due. Once active, proposes the next entry to Raft if none is in
+    /// flight.
     pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if let Phase::Waiting(at) = self.phase
             && now >= at
@@ -23,116 +23,90 @@ impl<R: Rng> Actor<R> {
             let entry = MetadataEntry { base_version: self.applied.version, records };
             self.propose(entry, Vec::new(), effects);
         }
-        if !self.is_active() {
-            return;
-        }
-        while !self.pipeline.is_full() {
-            if let Some(internal) = self.urgent.pop_front() {
-                let request = internal.request();
-                self.decide(now, Origin::Internal(internal), request, effects);
-            } else if let Some((id, request)) = self.queue.pop_front() {
-                self.decide(now, Origin::External(id), Some(request), effects);
-            } else {
-                break;
-            }
-        }
-        if self.in_flight.is_none()
-            && let Some(decided) = self.pipeline.next()
+        if self.is_active()
+            && self.in_flight.is_none()
+            && let Some(decided) = self.pipeline.next(self.deciding.is_some())
         {
             self.propose(decided.entry, decided.parked, effects);
         }
     }
 
-    fn decide(&mut self, now: MonotonicTime, origin: Origin, request: Option<Request>, effects: &mut Vec<Effect>) {
-        self.pipeline.prepare();
-        let (outcome, incident) = match &request {
-            Some(request) => {
-                let outcome = self.checked_outcome(now, request, effects);
-                self.plan_rebalance(now, request, &outcome);
-                if let (Request::RegisterBroker(request), Reply::RegisterBroker(Ok(it))) = (request, &outcome.reply) {
-                    self.sessions.await_heartbeat(
-                        now,
-                        BrokerReference { broker: request.broker, broker_epoch: it.broker_epoch },
-                    );
-                }
-                let image = self.pipeline.image();
-                let reports = CurrentReports { now, image, reports: &self.reports, returns: &self.returns };
-                let incident = self.incidents.describe(&origin, request, image, &reports, &outcome);
-                (outcome, incident)
-            }
-            None => {
-                let records = decide::form_cluster(&self.config.settings, &self.config.cluster_id, &self.controllers);
-                (Outcome { entries: vec![records], reply: Reply::Done(Ok(())) }, None)
-            }
+    /// Starts to decide the next queued request, unless a decision is running or the pipeline is full.
+    pub fn next_decision(&mut self, now: MonotonicTime) -> Option<PendingDecision> {
+        let Phase::Active(controller_epoch) = self.phase else { return None };
+        if self.deciding.is_some() || self.pipeline.is_full() {
+            return None;
+        }
+        let (request, origin) = match self.urgent.pop_front() {
+            Some(internal) => (internal.request(), Origin::Internal(internal)),
+            None => self.queue.pop_front().map(|(id, request)| (Some(request), Origin::External(id)))?,
         };
+        self.pipeline.prepare();
+        self.deciding = Some(origin.clone());
+        Some(PendingDecision {
+            controller_epoch,
+            origin,
+            mutations: request.as_ref().and_then(|request| self.quota_of(now, request)).map(|it| it.balance(now)),
+            request,
+            config: self.config.clone(),
+            image: self.pipeline.image().clone(),
+            now,
+            wall_time: self.token_clock.wall_time,
+            controllers: self.controllers.clone(),
+            sessions: self.sessions.states(),
+            reports: self.reports.received.clone(),
+            returns: self.returns.clone(),
+            incidents: std::mem::take(&mut self.incidents),
+            rng: StdRng::from_rng(&mut self.rng),
+        })
+    }
+
+    /// Queues a decision's records. A decision of an earlier controller epoch is dropped, because its request was
+    /// rejected when that epoch ended.
+    pub fn finish_decision(&mut self, now: MonotonicTime, decision: FinishedDecision, effects: &mut Vec<Effect>) {
+        let FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents } =
+            decision;
+        let Some(origin) = self.deciding.take_if(|_| self.phase == Phase::Active(controller_epoch)) else { return };
+        self.incidents = incidents;
+        if let Some(message) = fault {
+            effects.extend(self.incidents.rejection(now, &message).map(Effect::Report));
+            if let Some(Request::FenceBroker(dead)) = &request {
+                self.sessions.expire_again(now, dead.broker);
+            }
+        }
+        if let Some(request) = &request {
+            self.follow_up(now, request, &outcome);
+        }
         self.parked += 1;
-        let authorizer = &self.config.authorizer;
-        let image = self.pipeline.image();
-        let audit = request.as_ref().and_then(|request| Audit::of(authorizer, request, image, &outcome));
         let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
-        let completable = self.pipeline.accept(origin, outcome, incident, audit);
+        let completable = self.pipeline.accept(origin, outcome, image, incident, audit);
         if is_step {
             self.pacing.record_step(now, self.pipeline.last_version());
         }
-        let Some(parked) = completable else { return };
-        match &mut self.in_flight {
-            Some(in_flight) => in_flight.parked.push(parked),
-            None => self.release(parked, None, self.applied.version, effects),
+        if let Some(parked) = completable {
+            match &mut self.in_flight {
+                Some(in_flight) => in_flight.parked.push(parked),
+                None => self.release(parked, None, self.applied.version, effects),
+            }
         }
+        self.advance(now, effects);
     }
 
-    /// Decides a request, and rejects it if its records could not be replayed. Deciding changes no
-    /// state, so a panic fails only this request.
-    fn checked_outcome(&mut self, now: MonotonicTime, request: &Request, effects: &mut Vec<Effect>) -> Outcome {
-        let quota = match request {
-            Request::Forwarded(forwarded) => {
-                self.meters.of_caller(self.pipeline.image(), now, QuotaKind::Mutations, &forwarded.caller)
-            }
-            _ => None,
-        };
-        let context = DecisionContext {
-            settings: &self.config.settings,
-            authorizer: &self.config.authorizer,
-            image: self.pipeline.image(),
-            controllers: &self.controllers,
-            wall_time: self.token_clock.wall_time,
-            liveness: &|broker| self.sessions.liveness(broker),
-            is_just_back: &|broker| self.returns.is_just_back(now, broker),
-            is_stopping: &|broker| self.sessions.is_stopping(broker),
-            reports: &CurrentReports {
-                now,
-                image: self.pipeline.image(),
-                reports: &self.reports,
-                returns: &self.returns,
-            },
-            mutations: quota.as_ref().map(|quota| quota.balance(now)),
-        };
-        let fault = match contain("a decision of the controller", || decide::decide(&context, request, &mut self.rng)) {
-            Ok(outcome) => match outcome.check(context.image) {
-                Ok(()) => {
-                    if let Some(quota) = quota {
-                        quota.spend(now, outcome.mutations(context.image) as f64);
-                    }
-                    return outcome;
-                }
-                Err(broken) => {
-                    format!("it would have made the metadata invalid ({broken}), which is a bug in Raftsman")
-                }
-            },
-            Err(panicked) => panicked.to_string(),
-        };
-        let rejected = match request {
-            Request::FenceBroker(dead) => {
-                self.sessions.expire_again(now, dead.broker);
-                format!("to fence broker {}", dead.broker)
-            }
-            Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.caller.host()),
-            _ => "a request of a broker".to_owned(),
-        };
-        let message = format!("the controller rejected {rejected} and changed nothing: {fault}");
-        effects.extend(self.incidents.rejection(now, &message).map(Effect::Report));
-        let error = RequestError { code: ErrorCode::UnknownServerError, message };
-        Outcome { entries: Vec::new(), reply: request.rejected(error) }
+    fn quota_of(&self, now: MonotonicTime, request: &Request) -> Option<Quota> {
+        let Request::Forwarded(forwarded) = request else { return None };
+        self.meters.of_caller(self.pipeline.image(), now, QuotaKind::Mutations, &forwarded.caller)
+    }
+
+    /// Updates the state that is not in the metadata. Call this before the pipeline accepts the outcome.
+    fn follow_up(&mut self, now: MonotonicTime, request: &Request, outcome: &Outcome) {
+        if let Some(quota) = self.quota_of(now, request) {
+            quota.spend(now, outcome.mutations(self.pipeline.image()) as f64);
+        }
+        if let (Request::RegisterBroker(request), Reply::RegisterBroker(Ok(it))) = (request, &outcome.reply) {
+            let broker = BrokerReference { broker: request.broker, broker_epoch: it.broker_epoch };
+            self.sessions.await_heartbeat(now, broker);
+        }
+        self.plan_rebalance(now, request, outcome);
     }
 
     fn plan_rebalance(&mut self, now: MonotonicTime, request: &Request, outcome: &Outcome) {

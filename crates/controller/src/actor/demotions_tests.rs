@@ -1,5 +1,7 @@
 //! What a demotion does to partitions, and how it interacts with shutdowns, failures and elections.
 
+use std::sync::Arc;
+
 use raftsman_metadata::{Demotion, MetadataImage, PartitionImage, SlowResource, Slowness, TopicImage, features};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 
@@ -28,7 +30,7 @@ fn ask(bench: &mut Bench, request: impl FnOnce(&Bench) -> Request) {
 
 fn three_brokers(min_insync_replicas: i32) -> Bench {
     let mut bench = Bench::new();
-    bench.actor.config.settings.min_insync_replicas = Some(min_insync_replicas);
+    Arc::make_mut(&mut bench.actor.config).settings.min_insync_replicas = Some(min_insync_replicas);
     bench.step(Event::ControllersSurveyed(Controllers([(BrokerId(1), Some(features::supported()))].into())));
     bench.step(Event::LeadershipGained);
     bench.commit_all();

@@ -5,6 +5,7 @@
 //!
 //! - Requests are decided in order against the image *as decided so far*. Their records are
 //!   proposed as one entry at a time.
+//! - One decision runs at a time, outside the actor, so that heartbeats never wait for it.
 //! - A reply, even an error or a read, is sent when the entry that it may depend on is committed.
 //! - If an entry was not applied, everything decided on top of it is dropped. The image is loaded
 //!   again, never rolled back, and the controller activates itself again before it decides. Old
@@ -39,18 +40,24 @@
 //! 5. Each `BrokerSession` stream gets a `StreamId`. Its messages are `SessionEvent::Heartbeat`,
 //!    its end is `StreamBroken`, and responses come as `RespondToHeartbeat`. A node that is not active
 //!    closes streams immediately with `CloseStream`.
-//! 6. `Effect::Probe` → open a TCP connection to host:port for at most `PROBE_TIMEOUT`, then
+//! 6. `Effect::Probe` → open a TCP connection to host:port for at most `probe_timeout`, then
 //!    `SessionEvent::ProbeResult`.
 //! 7. `Effect::PlanMoves` → `decide::propose_moves` in another thread, then `Event::MovesPlanned`.
 //! 8. `Event::ControllersSurveyed` before the `LeadershipGained` of an empty cluster, before each
 //!    UpdateFeatures request, and every few seconds while this node leads.
 //! 9. `Event::Tick` at [`Actor::next_deadline`], or simply every 50 ms.
+//!
+//! After every step, and after every finished decision, the driver asks for [`Actor::next_decision`], runs it on
+//! another thread, and passes the result to [`Actor::finish_decision`].
 
 mod audit;
 mod balancer;
 #[cfg(test)]
 mod balancer_tests;
 mod deciding;
+mod decision;
+#[cfg(test)]
+mod decision_tests;
 mod deleted_topics;
 mod demotions;
 #[cfg(test)]
@@ -61,6 +68,9 @@ mod features_tests;
 #[cfg(test)]
 mod handover_tests;
 mod incident;
+#[cfg(test)]
+mod large_cluster_tests;
+mod leadership;
 mod pacing;
 mod pipeline;
 #[cfg(test)]
@@ -69,6 +79,8 @@ mod reports;
 #[cfg(test)]
 mod reports_tests;
 mod returns;
+#[cfg(test)]
+mod returns_tests;
 #[cfg(test)]
 mod tests;
 mod users;
@@ -86,6 +98,7 @@ use crate::decide::{ClusterSettings, Controllers, Request};
 use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, SessionEvent, Sessions};
 pub use audit::Audit;
 use balancer::{Balancer, BalancerStep};
+pub use decision::{FinishedDecision, PendingDecision};
 use demotions::Demotions;
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
 use incident::Incidents;
@@ -135,7 +148,7 @@ struct InFlight {
 
 #[derive(Debug)]
 pub struct Actor<R> {
-    config: ActorConfig,
+    config: Arc<ActorConfig>,
     rng: R,
     phase: Phase,
     applied: MetadataImage,
@@ -145,6 +158,8 @@ pub struct Actor<R> {
     queue: VecDeque<(RequestId, Request)>,
     /// The controller's own requests that are in progress, tracked to avoid queueing duplicates.
     internal: BTreeSet<Internal>,
+    /// The origin of the request that is being decided.
+    deciding: Option<Origin>,
     in_flight: Option<InFlight>,
     /// Replies that depend on proposals of earlier leaderships whose outcome is unknown.
     orphans: BTreeMap<ProposalId, Vec<Parked>>,
@@ -171,7 +186,7 @@ impl<R: Rng> Actor<R> {
         let sessions = Sessions::new(config.session_timeout, config.settings.unclean_leader_election);
         Actor {
             meters: Meters::new(config.settings.quota_window),
-            config,
+            config: Arc::new(config),
             rng,
             phase: Phase::Inactive,
             applied: MetadataImage::default(),
@@ -179,6 +194,7 @@ impl<R: Rng> Actor<R> {
             urgent: VecDeque::new(),
             queue: VecDeque::new(),
             internal: BTreeSet::new(),
+            deciding: None,
             in_flight: None,
             orphans: BTreeMap::new(),
             next_proposal: 0,
@@ -337,6 +353,7 @@ impl<R: Rng> Actor<R> {
         if image.version <= self.applied.version {
             return;
         }
+        self.sessions.observe(now, &self.applied, &image);
         self.returns.observe(now, &self.applied, &image);
         self.demotions.degradation.observe(now, &self.applied, &image);
         self.applied = image;
@@ -401,82 +418,6 @@ impl<R: Rng> Actor<R> {
             }
         }
         parked.into_iter().for_each(|parked| self.release(parked, None, version, effects));
-    }
-
-    fn become_active(&mut self, now: MonotonicTime, epoch: u64, effects: &mut Vec<Effect>) {
-        self.phase = Phase::Active(epoch);
-        self.pipeline = Pipeline::new(&self.applied);
-        effects.push(Effect::Active(true));
-        self.reports.repeat_elections(now);
-        let mut wanted = Vec::new();
-        self.sessions.activate(now, &self.applied, &mut wanted);
-        self.carry_out(now, wanted, effects);
-        if self.applied.cluster_id.is_none() {
-            self.request_internally(Internal::FormCluster);
-        }
-        self.rebalance_soon(now);
-    }
-
-    /// Drops everything that is decided but not committed. If this node still leads, it activates
-    /// itself again.
-    fn reload(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>, failure: NotDecided) {
-        let version = self.applied.version;
-        if let Some(in_flight) = self.in_flight.take() {
-            in_flight.parked.into_iter().for_each(|parked| self.release(parked, Some(failure), version, effects));
-        }
-        self.drop_unproposed(effects);
-        let was_active = self.is_active();
-        if was_active {
-            effects.push(Effect::Active(false));
-        }
-        // An entry with an unknown outcome may still be applied, so activate again immediately to
-        // settle the outcome. After other failures, back off, because Raft may keep rejecting entries.
-        let is_open = was_active && failure == NotDecided::Unknown;
-        let retry = if is_open { now } else { now + ACTIVATION_RETRY };
-        self.phase = Phase::Waiting(retry);
-    }
-
-    fn deactivate(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
-        if self.phase == Phase::Inactive {
-            return;
-        }
-        self.orphan();
-        self.drop_unproposed(effects);
-        let version = self.applied.version;
-        for (id, _) in std::mem::take(&mut self.queue) {
-            effects.push(Effect::Reply { id, reply: Err(NotDecided::NotActive), version });
-        }
-        if self.is_active() {
-            effects.push(Effect::Active(false));
-        }
-        self.phase = Phase::Inactive;
-        self.controllers = Controllers::default();
-        self.reports = Reports::default();
-        self.demotions.degradation.forget_measurements();
-        let mut wanted = Vec::new();
-        self.sessions.deactivate(&mut wanted);
-        self.carry_out(now, wanted, effects);
-    }
-
-    /// Sets aside the replies of the in-flight entry until the driver reports the entry's outcome.
-    fn orphan(&mut self) {
-        if let Some(in_flight) = self.in_flight.take() {
-            self.orphans.insert(in_flight.proposal, in_flight.parked);
-        }
-    }
-
-    /// Drops the entries that were never proposed.
-    fn drop_unproposed(&mut self, effects: &mut Vec<Effect>) {
-        let version = self.applied.version;
-        for parked in std::mem::take(&mut self.pipeline).into_parked() {
-            self.release(parked, Some(NotDecided::NotActive), version, effects);
-        }
-        self.urgent.clear();
-        self.internal.clear();
-        self.rebalance_at = None;
-        self.balancer = Balancer::default();
-        self.incidents = Incidents::default();
-        self.pacing = Pacing::default();
     }
 
     fn release(&mut self, parked: Parked, failure: Option<NotDecided>, version: u64, effects: &mut Vec<Effect>) {

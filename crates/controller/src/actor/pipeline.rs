@@ -123,16 +123,21 @@ impl Pipeline {
         }
     }
 
-    /// Queues the records of a validated outcome. Returns the outcome's reply if it does not have to wait for a queued
-    /// entry.
+    /// Queues the records of a validated outcome, whose result is `image`. Returns the outcome's reply if it does not
+    /// have to wait for a queued entry.
     pub(super) fn accept(
         &mut self,
         origin: Origin,
         outcome: Outcome,
+        image: MetadataImage,
         incident: Option<Incident>,
         audit: Option<Audit>,
     ) -> Option<Parked> {
+        let base_version = self.image.version;
         let parked = Parked { origin, reply: outcome.reply, incident, audit, is_split: outcome.entries.len() > 1 };
+        // Opening the entries advances the version.
+        self.image = image;
+        self.image.version = base_version;
         for (at, records) in outcome.entries.into_iter().enumerate() {
             if at > 0 || self.waiting.is_empty() {
                 self.open_entry();
@@ -148,8 +153,13 @@ impl Pipeline {
         }
     }
 
-    pub(super) fn next(&mut self) -> Option<Decided> {
+    /// Takes the next entry to propose. The last entry stays while a decision runs, because that decision's records
+    /// are based on the same version.
+    pub(super) fn next(&mut self, is_deciding: bool) -> Option<Decided> {
         if self.waiting.len() == 1 {
+            if is_deciding {
+                return None;
+            }
             self.image.close_entry();
         }
         self.waiting.pop_front()
@@ -171,7 +181,6 @@ impl Pipeline {
     fn add(&mut self, records: Vec<MetadataRecord>) {
         let Some(open) = self.waiting.back_mut() else { return };
         for record in records {
-            self.image.replay_record(&record);
             open.bytes += record.size_bound();
             open.entry.records.push(record);
         }

@@ -24,14 +24,20 @@ const MAX_ELECTIONS: usize = 2000;
 
 #[derive(Debug, Default)]
 pub(super) struct Reports {
-    generations: BTreeMap<BrokerId, Generations>,
+    pub received: ReceivedReports,
     record_generations_at: Option<MonotonicTime>,
-    partitions: BTreeMap<TopicIdPartition, LeaderlessPartition>,
     /// The leaderless partitions, ordered by the time of their next election attempt.
     elections: BTreeSet<(MonotonicTime, TopicIdPartition)>,
 }
 
-#[derive(Debug)]
+/// The part of the reports of which each decision gets a copy.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ReceivedReports {
+    generations: BTreeMap<BrokerId, Generations>,
+    partitions: imbl::OrdMap<TopicIdPartition, LeaderlessPartition>,
+}
+
+#[derive(Debug, Clone)]
 struct LeaderlessPartition {
     leader_epoch: LeaderEpoch,
     logs: BTreeMap<BrokerId, (BrokerEpoch, Option<Arc<LogSummary>>)>,
@@ -46,14 +52,18 @@ impl Reports {
 
     /// Repeats all elections now, because requests for them may have been dropped.
     pub(super) fn repeat_elections(&mut self, now: MonotonicTime) {
-        self.partitions.values_mut().for_each(|partition| partition.election_at = now);
-        self.elections = self.partitions.keys().map(|at| (now, *at)).collect();
+        self.elections = self.received.partitions.keys().map(|at| (now, *at)).collect();
+        for (_, at) in &self.elections {
+            if let Some(partition) = self.received.partitions.get_mut(at) {
+                partition.election_at = now;
+            }
+        }
     }
 
     fn insert_log(&mut self, now: MonotonicTime, sender: BrokerReference, report: LogReport) {
         let LogReport { at, leader_epoch, log } = report;
         let empty = || LeaderlessPartition { leader_epoch, logs: BTreeMap::new(), last_log_at: now, election_at: now };
-        let partition = self.partitions.entry(at).or_insert_with(empty);
+        let partition = self.received.partitions.entry(at).or_insert_with(empty);
         if leader_epoch < partition.leader_epoch {
             return;
         }
@@ -76,9 +86,9 @@ impl Reports {
         let mut due = Vec::new();
         while let Some((time, at)) = self.elections.first().copied().filter(|(time, _)| *time <= now) {
             self.elections.remove(&(time, at));
-            let Some(partition) = self.partitions.get_mut(&at) else { continue };
+            let Some(partition) = self.received.partitions.get_mut(&at) else { continue };
             if image.partition(at).is_none_or(|state| state.leader_epoch > partition.leader_epoch) {
-                self.partitions.remove(&at);
+                self.received.partitions.remove(&at);
                 continue;
             }
             let mut timeouts = ELECTION_TIMEOUTS.iter().map(|timeout| partition.last_log_at + *timeout);
@@ -99,7 +109,7 @@ impl<R: Rng> Actor<R> {
             return;
         }
         heartbeat.generations.retain(|directory, _| broker.directories.contains(directory));
-        self.reports.generations.insert(sender.broker, std::mem::take(&mut heartbeat.generations));
+        self.reports.received.generations.insert(sender.broker, std::mem::take(&mut heartbeat.generations));
         for report in std::mem::take(&mut heartbeat.logs) {
             if self.applied.partition(report.at).is_some_and(|state| state.has_replica(sender.broker)) {
                 self.reports.insert_log(now, sender, report);
@@ -107,7 +117,7 @@ impl<R: Rng> Actor<R> {
         }
         if now >= *self.reports.record_generations_at.get_or_insert(now + GENERATIONS_INTERVAL) {
             self.reports.record_generations_at = None;
-            self.reports.generations.retain(|id, _| self.applied.brokers.contains_key(id));
+            self.reports.received.generations.retain(|id, _| self.applied.brokers.contains_key(id));
             self.request_internally(Internal::RecordGenerations);
         }
     }
@@ -128,7 +138,7 @@ impl<R: Rng> Actor<R> {
 pub(super) struct CurrentReports<'a> {
     pub now: MonotonicTime,
     pub image: &'a MetadataImage,
-    pub reports: &'a Reports,
+    pub reports: &'a ReceivedReports,
     pub returns: &'a Returns,
 }
 

@@ -12,7 +12,7 @@ const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
 /// Tracks when brokers were fenced and unfenced. Every controller derives this from the metadata images, so the
 /// information survives a controller failover.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Returns {
     /// The time at which each broker was last fenced or unfenced. Brokers that have never been down have no entry.
     changed_at: BTreeMap<BrokerId, MonotonicTime>,

@@ -19,7 +19,9 @@ pub(super) struct Bench {
     pub(super) actor: Actor<StdRng>,
     pub(super) log: MetadataImage,
     pub(super) now: u64,
-    open: Vec<(ProposalId, MetadataEntry)>,
+    /// Whether the test runs the decisions. Otherwise they take no time.
+    pub(super) holds_decisions: bool,
+    pub(super) open: Vec<(ProposalId, MetadataEntry)>,
     replies: Vec<(u64, Result<Reply, NotDecided>, u64)>,
     pub(super) other: Vec<Effect>,
     next_id: u64,
@@ -40,6 +42,7 @@ impl Bench {
             actor: Actor::new(config, StdRng::seed_from_u64(1)),
             log: MetadataImage::default(),
             now: 0,
+            holds_decisions: false,
             open: Vec::new(),
             replies: Vec::new(),
             other: Vec::new(),
@@ -88,6 +91,25 @@ impl Bench {
     pub(super) fn step(&mut self, event: Event) {
         let mut effects = Vec::new();
         self.actor.step(at(self.now), event, &mut effects);
+        while !self.holds_decisions
+            && let Some(decision) = self.decide()
+        {
+            self.actor.finish_decision(at(self.now), decision, &mut effects);
+        }
+        self.collect(effects);
+    }
+
+    pub(super) fn decide(&mut self) -> Option<FinishedDecision> {
+        self.actor.next_decision(at(self.now)).map(|decision| *decision.run())
+    }
+
+    pub(super) fn finish(&mut self, decision: FinishedDecision) {
+        let mut effects = Vec::new();
+        self.actor.finish_decision(at(self.now), decision, &mut effects);
+        self.collect(effects);
+    }
+
+    fn collect(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
                 Effect::Propose { proposal, entry } => self.open.push((proposal, entry)),
@@ -222,13 +244,13 @@ fn nothing_is_decided_before_the_activation_is_applied() {
     assert!(bench.open.is_empty() && !bench.actor.is_active());
     bench.tell_image();
     assert!(bench.actor.is_active());
-    // The cluster is formed first; the registration is decided on top of that and joins the entry.
+    // The cluster is formed first; the registration is decided on top of that, in the next entry.
     assert_eq!(bench.open.len(), 1);
     assert!(matches!(bench.open[0].1.records[0], MetadataRecord::FormCluster { .. }));
     assert!(bench.has_no_reply(waiting));
     bench.commit_all();
-    assert!(matches!(bench.reply(waiting), (Ok(Reply::RegisterBroker(Ok(_))), 2)));
-    assert_eq!(bench.log.broker_epoch(BrokerId(1)), Some(BrokerEpoch(2)));
+    assert!(matches!(bench.reply(waiting), (Ok(Reply::RegisterBroker(Ok(_))), 3)));
+    assert_eq!(bench.log.broker_epoch(BrokerId(1)), Some(BrokerEpoch(3)));
     assert_eq!(bench.log.cluster_id.as_deref(), Some("cluster"));
 }
 
@@ -410,80 +432,4 @@ fn a_stale_sender_is_rejected_as_a_whole() {
     let (reply, _) = bench.reply(id);
     let Ok(Reply::AllocateProducerIds(Err(RequestError { code, .. }))) = reply else { panic!("{reply:?}") };
     assert_eq!(code, ErrorCode::StaleBrokerEpoch);
-}
-
-#[test]
-fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
-    let mut bench = Bench::with_broker();
-    let id = bench.ask(register(2));
-    bench.commit_all();
-    assert!(bench.reply(id).0.is_ok());
-    let beat = |bench: &Bench, broker| bench.beat(broker);
-    let heartbeat = beat(&bench, 2);
-    bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(2), heartbeat }));
-    bench.commit_all();
-    let topics = create_on(&bench, "a", &[2, 1]);
-    bench.ask(topics);
-    bench.commit_all();
-    bench.ask(Request::FenceBroker(bench.reference(2)));
-    bench.commit_all();
-    let heartbeat = beat(&bench, 2);
-    bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(2), heartbeat }));
-    bench.commit_all();
-    let topic_id = bench.log.topic_by_name("a").expect("created").id;
-    let at = raftsman_types::TopicIdPartition { topic_id, partition: 0 };
-    let state = bench.log.partition(at).expect("created").clone();
-    assert_eq!(state.leader, Some(BrokerId(1)));
-    let alter = decide::AlterPartition {
-        sender: bench.reference(1),
-        partitions: vec![decide::PartitionIsr {
-            at,
-            leader_epoch: state.leader_epoch,
-            partition_epoch: state.partition_epoch,
-            new_isr: vec![bench.reference(1), bench.reference(2)],
-            recovered: false,
-            log_epoch: None,
-            intact_replica: None,
-        }],
-    };
-    bench.ask(Request::AlterPartition(alter));
-    bench.commit_all();
-    // Only time passes; there are no other events.
-    let back_at = bench.now;
-    while bench.now < back_at + 10_500 {
-        let early = bench.now < back_at + 9_900;
-        let heartbeat = beat(&bench, 1);
-        bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(1), heartbeat }));
-        let heartbeat = beat(&bench, 2);
-        bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(2), heartbeat }));
-        bench.now += 100;
-        bench.step(Event::Tick);
-        bench.commit_all();
-        let leader = bench.log.partition(at).and_then(|p| p.leader);
-        assert!(!early || leader == Some(BrokerId(1)), "clients that met it dead have not dialled it again");
-    }
-    assert_eq!(bench.log.partition(at).and_then(|p| p.leader), Some(BrokerId(2)));
-}
-
-#[test]
-fn a_broker_that_has_just_come_back_does_not_take_over() {
-    for (waits_ms, successor) in [(5_000, 3), (11_000, 2)] {
-        let mut bench = Bench::with_broker();
-        for broker in [2, 3] {
-            bench.ask(register(broker));
-            bench.commit_all();
-            bench.unfence(broker);
-        }
-        bench.ask(Request::FenceBroker(bench.reference(2)));
-        bench.commit_all();
-        bench.unfence(2);
-        bench.now += waits_ms;
-        let topics = create_on(&bench, "a", &[1, 2, 3]);
-        bench.ask(topics);
-        bench.commit_all();
-        bench.ask(Request::FenceBroker(bench.reference(1)));
-        bench.commit_all();
-        let partition = bench.log.topic_by_name("a").and_then(|t| t.partition(0).cloned()).expect("created");
-        assert_eq!(partition.leader, Some(BrokerId(successor)), "{waits_ms} ms later");
-    }
 }

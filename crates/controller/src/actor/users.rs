@@ -1,5 +1,7 @@
 //! The initial users of a new cluster, and the removal of expired delegation tokens.
 
+use std::sync::Arc;
+
 use raftsman_metadata::ScramUsers;
 use raftsman_types::{MonotonicTime, WallTime};
 use rand::Rng;
@@ -30,7 +32,7 @@ impl<R: Rng> Actor<R> {
     /// controller's own credentials take precedence.
     pub fn add_initial_users(&mut self, users: ScramUsers) {
         for (key, credential) in users {
-            self.config.settings.initial_users.entry(key).or_insert(credential);
+            Arc::make_mut(&mut self.config).settings.initial_users.entry(key).or_insert(credential);
         }
     }
 
@@ -53,8 +55,6 @@ impl<R: Rng> Actor<R> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use raftsman_metadata::{DelegationToken, MetadataEntry, MetadataRecord};
     use raftsman_types::ScramMechanism;
 

@@ -32,7 +32,7 @@ pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
 pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsrResult};
 pub use partitions::balance::{
-    LoadFigures, MAX_CONCURRENT_MOVES, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
+    LoadFigures, MAX_MOVES_PER_BROKER, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
 };
 pub use partitions::deleted::ReportRemovals;
 pub use partitions::outage::ELECTION_TIMEOUTS;

@@ -28,17 +28,24 @@ impl Outcome {
         }
     }
 
-    /// Replays the records on a copy of the image that they were decided on.
+    /// Replays the records on a copy of the image that they were decided on, and returns that copy with its last
+    /// entry still open.
     ///
     /// # Errors
     /// A record is invalid, or its level is not finalized. The outcome must not be written, because
     /// some node could not replay it.
-    pub fn check(&self, image: &MetadataImage) -> Result<(), BrokenInvariant> {
+    pub fn check(&self, image: &MetadataImage) -> Result<MetadataImage, BrokenInvariant> {
         let mut image = image.clone();
-        self.records().try_for_each(|record| {
-            image.check_writable(record)?;
-            image.try_replay_record(record)
-        })
+        for (index, records) in self.entries.iter().enumerate() {
+            if index > 0 {
+                image.close_entry();
+            }
+            for record in records {
+                image.check_writable(record)?;
+                image.try_replay_record(record)?;
+            }
+        }
+        Ok(image)
     }
 
     /// Whether this outcome is one step of a large leadership transfer, so that the request has to be repeated.

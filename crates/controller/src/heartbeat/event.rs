@@ -54,7 +54,7 @@ pub struct Heartbeat {
     pub delays: Delays,
 }
 
-/// The result of an attempt to connect. The driver gives up after [`super::PROBE_TIMEOUT`].
+/// The result of an attempt to connect. The driver gives up after [`super::probe_timeout`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeResult {
     Responded,

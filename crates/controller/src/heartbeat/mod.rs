@@ -1,7 +1,7 @@
 //! Broker failure detection by heartbeats and probes. A pure state machine.
 //!
 //! A broker is dead if an open connection to it broke *and* a new one is refused, or not accepted
-//! within 100 ms. Only this controller's own probe decides that; a report by another broker merely
+//! in time. Only this controller's own probe decides that; a report by another broker merely
 //! triggers the probe. A process that is stopped but not dead keeps its connections, so only
 //! missing heartbeats reveal it. The heartbeat stream is the session.
 //!
@@ -11,6 +11,7 @@ mod degradation;
 #[cfg(test)]
 mod degradation_tests;
 mod event;
+mod session;
 mod sessions;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,8 @@ pub use sessions::{BrokerPosition, Sessions};
 
 /// The connect timeout of a probe, which checks whether a broker is down. It is needed because connections to a killed
 /// container time out instead of being refused.
-pub const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
+pub fn probe_timeout(session_timeout: Duration) -> Duration {
+    (session_timeout / 10).clamp(Duration::from_millis(100), Duration::from_secs(2))
+}
 
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

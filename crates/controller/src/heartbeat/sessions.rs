@@ -2,16 +2,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
-use raftsman_types::{BrokerId, DirectoryId, ErrorCode, MonotonicTime, PauseDetector};
+use raftsman_types::{BrokerId, ErrorCode, MonotonicTime, PauseDetector};
 
+use super::session::Session;
 use super::{
-    Expiry, HEARTBEAT_INTERVAL, Heartbeat, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEffect,
-    SessionEvent, StreamId,
+    Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId, probe_timeout,
 };
 use crate::decide::{BrokerReference, Liveness};
-
-/// A probe is treated as timed out if the driver reports no result within this time.
-const PROBE_RESULT_TIMEOUT: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
 
 /// How long a stopping broker that has handed over its leaderships waits for other brokers to apply that change.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
@@ -42,30 +39,6 @@ pub struct BrokerPosition {
     pub silence: Duration,
     /// The time since the broker last had all metadata.
     pub since_caught_up: Option<Duration>,
-}
-
-#[derive(Debug)]
-struct Session {
-    reference: BrokerReference,
-    stream: Option<StreamId>,
-    last_heard: MonotonicTime,
-    metadata_version: u64,
-    /// The committed version at the broker's last heartbeat.
-    committed: u64,
-    caught_up_at: Option<MonotonicTime>,
-    /// The metadata version that a fenced broker must apply before it is unfenced. This version shows the broker as
-    /// fenced. With older metadata, the broker may believe that it still leads partitions that have new leaders.
-    unfenced_from: Option<u64>,
-    offline_directories: Vec<DirectoryId>,
-    /// Whether the session was reported as expired. It is reported again only after another
-    /// heartbeat.
-    has_expired: bool,
-    /// When the broker's inter-broker address refused a probe, unless a later probe was accepted.
-    connection_refused_at: Option<MonotonicTime>,
-    has_logged_connection_refused: bool,
-    wants_shutdown: bool,
-    /// The first metadata version in which a stopping broker leads no partition, and when that version was seen.
-    leads_nothing_at: Option<(u64, MonotonicTime)>,
 }
 
 #[derive(Debug)]
@@ -108,6 +81,25 @@ impl Sessions {
         if self.by_broker.get(&reference.broker).is_none_or(|session| session.has_expired && session.stream.is_none()) {
             self.by_broker.insert(reference.broker, Session::new(reference, None, now + REGISTRATION_GRACE));
         }
+    }
+
+    /// Restarts the sessions that expired while their brokers waited to be unfenced. Such a broker would otherwise
+    /// never be fenced again.
+    pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
+        if !self.is_active {
+            return;
+        }
+        for broker in after.brokers.values().filter(|it| after.is_active(it.id) && !before.is_active(it.id)) {
+            self.discount_pause(now);
+            let session =
+                self.by_broker.entry(broker.id).or_insert_with(|| Session::new(reference_of(broker), None, now));
+            session.has_expired = false;
+        }
+    }
+
+    /// What a decision has to know about each session: the broker's liveness, and whether the broker is stopping.
+    pub fn states(&self) -> BTreeMap<BrokerId, (Liveness, bool)> {
+        self.by_broker.iter().map(|(id, session)| (*id, (self.liveness(*id), session.wants_shutdown))).collect()
     }
 
     pub fn is_stopping(&self, broker: BrokerId) -> bool {
@@ -204,7 +196,7 @@ impl Sessions {
     pub fn tick(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.discount_pause(now);
         let given_up: Vec<ProbeId> =
-            self.probes.iter().filter(|(_, p)| now >= p.started + PROBE_RESULT_TIMEOUT).map(|(id, _)| *id).collect();
+            self.probes.iter().filter(|(_, p)| now >= self.result_deadline(p)).map(|(id, _)| *id).collect();
         for probe in given_up {
             let event = SessionEvent::ProbeResult { probe, result: ProbeResult::NoResponse };
             self.step(now, image, event, effects);
@@ -246,8 +238,13 @@ impl Sessions {
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let sessions = self.by_broker.values().filter(|session| !session.has_expired);
         let sessions = sessions.map(|session| session.expiry(self.timeout).0);
-        let due = sessions.chain(self.probes.values().map(|probe| probe.started + PROBE_RESULT_TIMEOUT)).min()?;
+        let due = sessions.chain(self.probes.values().map(|probe| self.result_deadline(probe))).min()?;
         Some(due.min(self.pauses.last_look() + self.timeout / 4))
+    }
+
+    /// A probe is treated as timed out if the driver has reported no result by this time.
+    fn result_deadline(&self, probe: &Probe) -> MonotonicTime {
+        probe.started + 5 * probe_timeout(self.timeout)
     }
 
     /// Extends sessions and probes by the time that this controller was paused, because it received nothing then.
@@ -281,7 +278,7 @@ impl Sessions {
         let broker = broker.clone();
         let session = self.by_broker.entry(broker.id).or_insert_with(|| Session::new(reference, Some(stream), now));
         if session.reference != reference {
-            *session = Session { stream: session.stream, ..Session::new(reference, None, now) };
+            *session = Session::new(reference, session.stream, now);
         }
         if let Some(older) = session.stream.replace(stream).filter(|older| *older != stream)
             && self.streams.remove(&older).is_some()
@@ -397,7 +394,7 @@ impl Sessions {
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
         }
-        let is_fresh = now.since(session.last_heard) < 3 * HEARTBEAT_INTERVAL;
+        let is_fresh = now.since(session.last_heard) < 3 * probe_timeout(self.timeout);
         if result == ProbeResult::NoResponse && (probe.was_interrupted || session.stream.is_some() && is_fresh) {
             // A timeout proves nothing if this controller was paused or the broker has just sent a
             // heartbeat: a single packet may have been lost. Probe again.
@@ -408,63 +405,6 @@ impl Sessions {
         let expiry =
             if result == ProbeResult::ConnectionRefused { Expiry::ConnectionRefused } else { Expiry::NoResponse };
         effects.push(SessionEffect::Expire(session.reference, expiry));
-    }
-}
-
-impl Session {
-    fn new(reference: BrokerReference, stream: Option<StreamId>, now: MonotonicTime) -> Session {
-        Session {
-            reference,
-            stream,
-            last_heard: now,
-            metadata_version: 0,
-            committed: u64::MAX,
-            caught_up_at: None,
-            unfenced_from: None,
-            offline_directories: Vec::new(),
-            has_expired: false,
-            connection_refused_at: None,
-            has_logged_connection_refused: false,
-            wants_shutdown: false,
-            leads_nothing_at: None,
-        }
-    }
-
-    /// Returns when and why the session expires. A refused probe shortens the timeout, because a host that has
-    /// disappeared refuses probes but never closes its stream.
-    fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
-        match self.connection_refused_at.is_some_and(|at| at > self.last_heard) {
-            true => (self.last_heard + timeout.min(3 * HEARTBEAT_INTERVAL), Expiry::ConnectionRefused),
-            false => (self.last_heard + timeout, Expiry::Silent(timeout)),
-        }
-    }
-
-    /// Warns once if heartbeats still arrive `timeout` after the broker's address refused a probe.
-    fn log_connection_refused(&mut self, broker: &BrokerRegistration, timeout: Duration) {
-        let is_running =
-            self.connection_refused_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
-        let Some(listener) = broker.inter_broker().filter(|_| is_running && !self.has_logged_connection_refused) else {
-            return;
-        };
-        self.has_logged_connection_refused = true;
-        let id = broker.id;
-        let host = &listener.host;
-        let port = listener.port;
-        tracing::warn!(
-            "broker {id} is running, but connecting to its inter-broker address {host}:{port} failed. Followers need \
-             that address to replicate: check advertised.listeners of broker {id}, DNS and firewalls"
-        );
-    }
-
-    /// Records when the broker was last caught up. A broker that has reached the version committed at
-    /// its previous heartbeat is considered caught up as of that heartbeat.
-    fn note_version(&mut self, now: MonotonicTime, version: u64, committed: u64) {
-        if version >= committed {
-            self.caught_up_at = Some(now);
-        } else if version >= self.committed {
-            self.caught_up_at = Some(self.last_heard);
-        }
-        self.committed = committed;
     }
 }
 

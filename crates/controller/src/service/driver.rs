@@ -9,16 +9,18 @@ use raftsman_rpc::controller::{CheckDeletionReply, CheckDeletionRequest};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
+use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::deletion::DeletionMonitor;
 use super::load_figures::LoadSurvey;
 use crate::actor::{
-    Actor, ActorConfig, Effect, Event, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId, Severity,
+    Actor, ActorConfig, Effect, Event, FinishedDecision, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId,
+    Severity,
 };
 use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
-use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
+use crate::heartbeat::{BrokerPosition, HeartbeatReply, ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
 /// The response to a request, and the metadata version that it is based on.
@@ -52,6 +54,14 @@ enum TaskResult {
     Proposed { proposal: ProposalId, outcome: ProposalOutcome },
     Probed { probe: ProbeId, result: ProbeResult },
     Planned(Vec<ProposedMove>),
+    Decided(Box<FinishedDecision>),
+}
+
+/// The threads for work that grows with the cluster, and would delay heartbeats on the driver's thread.
+pub(crate) struct Workers {
+    pub decisions: Handle,
+    /// Streams metadata to the brokers, and collects the sizes of their replicas.
+    pub background: Handle,
 }
 
 /// The task that does the I/O for the controller actor: it passes events to the actor and executes the resulting
@@ -62,6 +72,7 @@ pub(crate) struct Driver {
     config: ActorConfig,
     deletion: DeletionMonitor,
     loads: LoadSurvey,
+    workers: Workers,
     started: Instant,
     active: watch::Sender<bool>,
     done: mpsc::UnboundedSender<TaskResult>,
@@ -79,11 +90,12 @@ impl Driver {
         quorum: Arc<Quorum>,
         config: ActorConfig,
         loads: LoadSurvey,
+        workers: Workers,
         mut inputs: mpsc::Receiver<Input>,
         mut states: watch::Receiver<QuorumState>,
         active: watch::Sender<bool>,
     ) {
-        // An unbounded channel is safe: at most one proposal, one plan, and one probe per broker are in flight.
+        // An unbounded channel is safe: one decision, proposal and plan, and one probe per broker are in flight.
         let (done_sender, mut done) = mpsc::unbounded_channel();
         let mut bindings = quorum.identity().watch_binding();
         let mut versions = quorum.feed().watch_version();
@@ -93,6 +105,7 @@ impl Driver {
             deletion: DeletionMonitor::new(config.node_id, MonotonicTime::default()),
             config,
             loads,
+            workers,
             started: Instant::now(),
             active,
             done: done_sender,
@@ -214,6 +227,9 @@ impl Driver {
                 self.step(Event::Session(SessionEvent::ProbeResult { probe, result }));
             }
             TaskResult::Planned(moves) => self.step(Event::MovesPlanned(moves)),
+            TaskResult::Decided(decision) => {
+                self.drive(|actor, now, effects| actor.finish_decision(now, *decision, effects))
+            }
         }
     }
 
@@ -260,12 +276,24 @@ impl Driver {
     }
 
     fn step(&mut self, event: Event) {
+        self.drive(|actor, now, effects| actor.step(now, event, effects));
+    }
+
+    /// Passes an input to the actor, starts the next decision, and carries out the effects.
+    fn drive(&mut self, input: impl FnOnce(&mut Actor<StdRng>, MonotonicTime, &mut Vec<Effect>)) {
         let clocks @ (now, _) = self.clocks();
         let Some(actor) = &mut self.actor else { return };
         let mut effects = std::mem::take(&mut self.effects);
         actor.set_wall_time(self.deletion.trusted_time(clocks));
         actor.suspend_expiry(!self.deletion.may_expire(clocks, actor.image()));
-        actor.step(now, event, &mut effects);
+        input(actor, now, &mut effects);
+        if let Some(decision) = actor.next_decision(now) {
+            let done = self.done.clone();
+            self.workers.decisions.spawn(boxed(async move {
+                // Sending fails only during shutdown.
+                let _ = done.send(TaskResult::Decided(decision.run()));
+            }));
+        }
         for effect in effects.drain(..) {
             self.carry_out(effect);
         }
@@ -324,11 +352,12 @@ impl Driver {
     }
 
     fn probe(&self, probe: ProbeId, host: Arc<str>, port: u16) {
+        let timeout = probe_timeout(self.config.session_timeout);
         let quorum = self.quorum.clone();
         let done = self.done.clone();
         tokio::spawn(boxed(async move {
             // Extend the timeout by the latency between controllers, assuming that brokers are about as far away.
-            let result = match dial(&host, port, quorum.with_distance(PROBE_TIMEOUT)).await {
+            let result = match dial(&host, port, quorum.with_distance(timeout)).await {
                 Dial::Connected => ProbeResult::Responded,
                 Dial::ConnectionRefused => ProbeResult::ConnectionRefused,
                 Dial::NoResponse => ProbeResult::NoResponse,
@@ -341,7 +370,7 @@ impl Driver {
     fn plan_moves(&self, image: MetadataImage) {
         let loads = self.loads.clone();
         let done = self.done.clone();
-        tokio::spawn(boxed(async move {
+        self.workers.background.spawn(boxed(async move {
             let figures = loads.figures(&image).await;
             let planned = tokio::task::spawn_blocking(move || propose_moves(&image, &figures)).await;
             let moves = planned.unwrap_or_else(|error| {

@@ -58,8 +58,11 @@ impl LoadSurvey {
             }
         });
         let mut figures = LoadFigures::default();
-        for (broker, response) in join_all(asked).await.into_iter().flatten() {
+        for surveyed in join_all(asked).await {
+            let Some((broker, response)) = surveyed else { continue };
             add(&mut figures, image, broker, &response);
+            // The metadata streams share this thread.
+            tokio::task::yield_now().await;
         }
         let figures = Arc::new(figures);
         *self.last.lock() = Some((Instant::now(), figures.clone()));

@@ -26,7 +26,7 @@ mod voters;
 mod watch;
 
 pub(crate) use controller_service::ControllerService;
-pub(crate) use driver::{Driver, Input};
+pub(crate) use driver::{Driver, Input, Workers};
 pub(crate) use known::track_member_addresses;
 pub(crate) use load_figures::LoadSurvey;
 pub(crate) use running_notice::RunningNotice;

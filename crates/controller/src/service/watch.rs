@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_metadata::{Ancestry, MetadataPosition};
 use raftsman_rpc::controller as pb;
 use tokio::sync::{mpsc, watch};
@@ -81,9 +82,9 @@ async fn wait_for_stall(stalled: &mut watch::Receiver<bool>) {
 
 type Updates = mpsc::Sender<Result<pb::MetadataUpdate, Status>>;
 
-async fn send_batches(batches: Vec<Arc<raftsman_rpc::metadata::Batch>>, updates: &Updates, version: &mut u64) -> bool {
+async fn send_batches(batches: Vec<Bytes>, updates: &Updates, version: &mut u64) -> bool {
     for batch in batches {
-        let update = pb::metadata_update::Update::Batch((*batch).clone());
+        let update = pb::metadata_update::Update::Batch(batch);
         if updates.send(Ok(pb::MetadataUpdate { update: Some(update) })).await.is_err() {
             return false;
         }
@@ -94,7 +95,7 @@ async fn send_batches(batches: Vec<Arc<raftsman_rpc::metadata::Batch>>, updates:
 
 async fn send_snapshot(image: raftsman_metadata::MetadataImage, updates: &Updates, version: &mut u64) -> bool {
     for part in snapshot_parts(&image) {
-        let update = pb::metadata_update::Update::Snapshot(part);
+        let update = pb::metadata_update::Update::Snapshot(part.to_bytes());
         if updates.send(Ok(pb::MetadataUpdate { update: Some(update) })).await.is_err() {
             return false;
         }

@@ -102,7 +102,7 @@ fn the_trial_replay_rejects_a_record_whose_level_is_not_finalized() {
     let outcome = Outcome { entries: vec![vec![record]], reply: Reply::Done(Ok(())) };
     let rejected = outcome.check(&formed_with(EARLIER_RELEASE).image).unwrap_err();
     assert!(rejected.to_string().contains("needs raftsman.metadata.version=1"), "{rejected}");
-    assert_eq!(outcome.check(&formed_with(Some(features::supported())).image), Ok(()));
+    assert_eq!(outcome.check(&formed_with(Some(features::supported())).image).err(), None);
 }
 
 #[test]

@@ -117,7 +117,7 @@ fn check_step(before: &MetadataImage, after: &MetadataImage) {
 
 fn run_checked(world: &mut World, request: &Request) {
     let outcome = world.decide(request);
-    assert_eq!(outcome.check(&world.image), Ok(()));
+    assert_eq!(outcome.check(&world.image).err(), None);
     for records in outcome.entries {
         assert!(!records.is_empty(), "an empty entry");
         let is_by_client = matches!(request, Request::Forwarded(_));

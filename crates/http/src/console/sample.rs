@@ -30,8 +30,13 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         MetaProperties { cluster_id: Some("c".to_owned()), node_id, directory_id, has_joined: true, handover: None };
     directory.write_meta_properties(&properties).unwrap();
     let broker_status = Arc::new(BrokerStatus::new(node_id, IncarnationId(Uuid([9; 16])), image.cluster_id.clone()));
-    let link =
-        Arc::new(ControllerClient::new(Handle::current(), broker_status.clone(), Vec::new(), Security::Plaintext));
+    let link = Arc::new(ControllerClient::new(
+        Handle::current(),
+        broker_status.clone(),
+        Vec::new(),
+        Security::Plaintext,
+        std::time::Duration::from_secs(1),
+    ));
     let short = Duration::from_millis(10);
     let options = ClientOptions { connect_timeout: short, api_timeout: short, ..ClientOptions::default() };
     Arc::new(Parts {
@@ -46,6 +51,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         may_write,
         guard: Default::default(),
         feed: Feed::new(),
+        history: Default::default(),
         disks: Default::default(),
         turns: Default::default(),
     })

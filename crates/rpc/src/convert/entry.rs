@@ -20,6 +20,18 @@ impl TryFrom<&pb::Batch> for MetadataEntry {
     }
 }
 
+impl crate::controller::SnapshotPart {
+    pub fn to_bytes(&self) -> Bytes {
+        Bytes::from(self.encode_to_vec())
+    }
+
+    /// # Errors
+    /// [`ConvertError::Undecodable`] if the bytes are not a part of a snapshot.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, ConvertError> {
+        Self::decode(bytes).map_err(|e| ConvertError::Undecodable { what: "snapshot part", reason: e.to_string() })
+    }
+}
+
 impl pb::Batch {
     /// Encodes the entry for the metadata log.
     pub fn to_bytes(&self) -> Bytes {

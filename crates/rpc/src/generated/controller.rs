@@ -223,20 +223,23 @@ pub struct ClockSkew {
     #[prost(sint64, tag = "2")]
     pub ahead_ms: i64,
 }
-#[derive(Clone, PartialEq, ::prost::Message)]
+/// The contents are declared as bytes, which is the same on the wire as nested messages. A controller therefore does not
+/// encode an entry again for each broker, and a broker can decode it on another thread.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MetadataUpdate {
     #[prost(oneof = "metadata_update::Update", tags = "1, 2")]
     pub update: ::core::option::Option<metadata_update::Update>,
 }
 /// Nested message and enum types in `MetadataUpdate`.
 pub mod metadata_update {
-    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Update {
-        /// One part of a snapshot; the last part says so.
-        #[prost(message, tag = "1")]
-        Snapshot(super::SnapshotPart),
-        #[prost(message, tag = "2")]
-        Batch(super::super::super::metadata::v1::Batch),
+        /// An encoded SnapshotPart.
+        #[prost(bytes, tag = "1")]
+        Snapshot(::prost::bytes::Bytes),
+        /// An encoded raftsman.metadata.v1.Batch.
+        #[prost(bytes, tag = "2")]
+        Batch(::prost::bytes::Bytes),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -2,9 +2,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::actor::{Actor, ActorConfig, Effect, Event as ActorEvent, RequestId, Severity};
+use raftsman_controller::actor::{
+    Actor, ActorConfig, Effect, Event as ActorEvent, PendingDecision, RequestId, Severity,
+};
 use raftsman_controller::decide::{ClusterSettings, LoadFigures, Request, propose_moves};
-use raftsman_controller::heartbeat::{PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
+use raftsman_controller::heartbeat::{ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 use raftsman_replica::Clock;
 use raftsman_types::{BrokerId, MonotonicTime};
@@ -52,7 +54,8 @@ pub(crate) struct ControllerProcess {
     /// The store has not responded for [`STORE_SILENCE`]: this controller neither leads nor feeds
     /// watchers.
     steps_aside: bool,
-    effects: Vec<Effect>,
+    /// The running decisions. All but the last belong to earlier controller epochs.
+    decisions: VecDeque<PendingDecision>,
     asks: BTreeMap<RequestId, ConnectionId>,
     streams: BTreeMap<StreamId, ConnectionId>,
     probes: BTreeMap<ConnectionId, ProbeId>,
@@ -91,7 +94,7 @@ impl ControllerProcess {
             syncing_since: None,
             stalled: false,
             steps_aside: false,
-            effects: Vec::new(),
+            decisions: VecDeque::new(),
             asks: BTreeMap::new(),
             streams: BTreeMap::new(),
             probes: BTreeMap::new(),
@@ -154,6 +157,12 @@ impl ControllerProcess {
                 if self.actor.next_deadline().is_some_and(|due| now >= due) {
                     self.step(ActorEvent::Tick, env);
                 }
+            }
+            NodeTimer::Decided => {
+                let decision = self.decisions.pop_front().expect("each decision has one timer");
+                let mut effects = Vec::new();
+                self.actor.finish_decision(self.now(), *decision.run(), &mut effects);
+                self.proceed(effects, env);
             }
             NodeTimer::ProbeGivenUp(probe) => {
                 let open = self.probes.iter().find(|(_, open)| **open == probe).map(|(connection, _)| *connection);
@@ -225,12 +234,22 @@ impl ControllerProcess {
     }
 
     fn step(&mut self, event: ActorEvent, env: &mut Environment) {
-        let mut effects = std::mem::take(&mut self.effects);
+        let mut effects = Vec::new();
         self.actor.step(self.setup.clock.monotonic(), event, &mut effects);
-        for effect in effects.drain(..) {
+        self.proceed(effects, env);
+    }
+
+    /// Starts the next decision, which is occasionally slow, and carries out the effects.
+    fn proceed(&mut self, effects: Vec<Effect>, env: &mut Environment) {
+        if let Some(decision) = self.actor.next_decision(self.now()) {
+            self.decisions.push_back(decision);
+            let max_cost_us = if env.one_in(50) { 300_000 } else { 300 };
+            let cost = Duration::from_micros(env.between(10, max_cost_us));
+            self.set_timer(env, cost, NodeTimer::Decided);
+        }
+        for effect in effects {
             self.carry_out(effect, env);
         }
-        self.effects = effects;
     }
 
     fn carry_out(&mut self, effect: Effect, env: &mut Environment) {
@@ -258,7 +277,7 @@ impl ControllerProcess {
                 let target = Endpoint::Broker(i32::from(port) - i32::from(FIRST_PORT));
                 let connection = env.dial(self.me(), self.setup.life, target);
                 self.probes.insert(connection, probe);
-                self.set_timer(env, PROBE_TIMEOUT, NodeTimer::ProbeGivenUp(probe));
+                self.set_timer(env, probe_timeout(self.setup.session_timeout), NodeTimer::ProbeGivenUp(probe));
             }
             Effect::PlanMoves(image) => {
                 let moves = propose_moves(&image, &LoadFigures::default());

@@ -53,7 +53,8 @@ impl Node for ControllerNode {
                 BrokerStatus::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
             let endpoints = self.config.controller_endpoints.clone();
             let security = self.config.controller_security.clone();
-            ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, security)
+            let session_timeout = std::time::Duration::from_millis(self.config.session_timeout_ms);
+            ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, security, session_timeout)
         })
     }
 

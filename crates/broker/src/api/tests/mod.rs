@@ -2,6 +2,7 @@
 
 mod admin;
 mod consumer_groups;
+mod delays;
 mod delete_records;
 mod deleted_topics;
 mod describe_log_dirs;
@@ -100,12 +101,9 @@ impl TestBroker {
         directory.write_meta_properties(&properties).unwrap();
         let incarnation = IncarnationId(Uuid([9; 16]));
         let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, Some("test-cluster".into())));
-        let controller = ControllerClient::new(
-            Handle::current(),
-            broker_status.clone(),
-            Vec::new(),
-            raftsman_net::Security::Plaintext,
-        );
+        let session = std::time::Duration::from_millis(config.session_timeout_ms);
+        let security = raftsman_net::Security::Plaintext;
+        let controller = ControllerClient::new(Handle::current(), broker_status.clone(), Vec::new(), security, session);
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
         let metadata = MetadataCache::new(Arc::new(image));
@@ -141,6 +139,7 @@ impl TestBroker {
             share,
             client_metrics: ClientMetrics::default(),
             fetch_sessions: FetchSessions::new(config.max_fetch_sessions),
+            blocked_offsets: Default::default(),
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),
             quotas,
             config,

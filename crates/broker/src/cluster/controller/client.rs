@@ -27,8 +27,6 @@ use super::directories::UnreportedDirectories;
 use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
 use crate::cluster::BrokerStatus;
 
-/// How long an idempotent request waits for one controller's response before it is retried on the next controller.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The total timeout, including retries, of requests that this broker originates, such as its registration.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for reporting an unreachable broker. A later report would be outdated.
@@ -74,14 +72,15 @@ pub(crate) enum ForwardOutcome {
 
 impl ControllerClient {
     /// Creates a client whose connections run on `runtime`. `endpoints` lists the host and port of the controllers to
-    /// try first.
+    /// try first. Timeouts and backoff follow `session_timeout`.
     pub fn new(
         runtime: Handle,
         broker_status: Arc<BrokerStatus>,
         endpoints: Vec<(String, u16)>,
         security: Security,
+        session_timeout: Duration,
     ) -> ControllerClient {
-        let controllers = Arc::new(Controllers::new(endpoints, security));
+        let controllers = Arc::new(Controllers::new(endpoints, security, session_timeout));
         let unreachable = Mutex::default();
         let unreported_directories = UnreportedDirectories::default();
         ControllerClient {
@@ -350,7 +349,7 @@ where
                 let rpc = Rpc::new(channel).max_decoding_message_size(max_reply_bytes());
                 // A request that must not be repeated gets all the remaining time.
                 let until = if repeat == Repeat::Idempotent {
-                    deadline.min(Instant::now() + ATTEMPT_TIMEOUT)
+                    deadline.min(Instant::now() + controllers.timers.attempt_timeout())
                 } else {
                     deadline
                 };

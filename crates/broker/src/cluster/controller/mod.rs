@@ -6,6 +6,7 @@ mod error;
 mod isr;
 mod producer_ids;
 mod search;
+mod timers;
 
 pub use client::ControllerClient;
 pub(crate) use client::ForwardOutcome;

@@ -11,16 +11,13 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::ControllerError;
+use super::timers::{MIN_BACKOFF, Timers};
 
-/// The pause between two rounds over the known controllers.
-const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 /// The minimum time that must remain before the deadline to start an attempt. A shorter attempt could time out, which
 /// leaves its outcome unknown.
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
-/// How long a controller connection may be unresponsive before it counts as dead, for example in a network partition.
-const SILENCE_LIMIT: Duration = Duration::from_secs(1);
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
@@ -60,6 +57,7 @@ pub(crate) enum AttemptError {
 pub(crate) struct Controllers {
     endpoints: Vec<String>,
     security: Security,
+    pub(crate) timers: Timers,
     channels: Mutex<HashMap<(Purpose, String), Channel>>,
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
@@ -74,18 +72,21 @@ pub(crate) struct Controllers {
 pub(crate) struct Search {
     /// The controllers still to be tried in this round.
     round: VecDeque<String>,
-    rounds: usize,
+    round_started: Option<Instant>,
+    /// The pause before this round.
+    backoff: Duration,
     /// The number of redirects in this round. It is limited, because two controllers might redirect to each other.
     hints: usize,
     hint: Option<String>,
 }
 
 impl Controllers {
-    pub(crate) fn new(endpoints: Vec<(String, u16)>, security: Security) -> Controllers {
+    pub(crate) fn new(endpoints: Vec<(String, u16)>, security: Security, session_timeout: Duration) -> Controllers {
         let endpoints = endpoints.into_iter().map(|(host, port)| raftsman_net::join_host_port(&host, port)).collect();
         Controllers {
             endpoints,
             security,
+            timers: Timers { session_timeout },
             channels: Mutex::default(),
             active: watch::Sender::new(None),
             committed: watch::Sender::new(0),
@@ -95,7 +96,13 @@ impl Controllers {
 
     /// Starts a search for the active controller, beginning with the last known active controller.
     pub(crate) fn search(&self) -> Search {
-        Search { round: VecDeque::new(), rounds: 0, hints: 0, hint: self.active.borrow().clone() }
+        Search {
+            round: VecDeque::new(),
+            round_started: None,
+            backoff: Duration::ZERO,
+            hints: 0,
+            hint: self.active.borrow().clone(),
+        }
     }
 
     /// Returns the next controller address to try, and backs off each time all controllers have been tried. Returns
@@ -111,10 +118,14 @@ impl Controllers {
             return None;
         }
         if search.round.is_empty() {
-            if search.rounds > 0 {
-                tokio::time::sleep(REDIAL_BACKOFF).await;
+            if let Some(started) = search.round_started {
+                // A long round had a working stream, or has waited for timeouts, so the backoff starts over.
+                let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
+                search.backoff = self.timers.backoff_after(previous);
+                let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
+                tokio::time::sleep(search.backoff.min(spare.max(MIN_BACKOFF))).await;
             }
-            search.rounds += 1;
+            search.round_started = Some(Instant::now());
             search.hints = 0;
             search.round = self.new_round();
         }
@@ -141,7 +152,7 @@ impl Controllers {
             .map_err(|e| AttemptError::Unsent(format!("{address} is not a valid address: {e}")))?;
         let (endpoint, silence_limit) = match purpose {
             Purpose::Forwarding => (endpoint.keep_alive_while_idle(false), FORWARDING_SILENCE_LIMIT),
-            Purpose::Requests | Purpose::Session | Purpose::Watch => (endpoint, SILENCE_LIMIT),
+            Purpose::Requests | Purpose::Session | Purpose::Watch => (endpoint, self.timers.silence_limit()),
         };
         let connecting = endpoint.connect_with_connector(raftsman_net::connector(silence_limit, self.security.clone()));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
@@ -273,7 +284,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_hinted_controller_that_hangs_is_not_asked_again_in_the_same_round() {
-        let controllers = Controllers::new(["a", "b", "c"].map(|host| (host.into(), 1)).into(), Security::Plaintext);
+        let controllers = Controllers::new(
+            ["a", "b", "c"].map(|host| (host.into(), 1)).into(),
+            Security::Plaintext,
+            Duration::from_secs(1),
+        );
         let mut search = controllers.search();
         let deadline = Instant::now() + Duration::from_secs(3600);
         for (address, error) in [

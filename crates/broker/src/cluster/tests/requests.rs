@@ -14,7 +14,13 @@ const LONG: Duration = Duration::from_secs(20);
 
 pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
     let broker_status = BrokerStatus::new(BrokerId(1), IncarnationId::default(), None);
-    ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, raftsman_net::Security::Plaintext)
+    ControllerClient::new(
+        Handle::current(),
+        Arc::new(broker_status),
+        endpoints,
+        raftsman_net::Security::Plaintext,
+        Duration::from_secs(1),
+    )
 }
 
 /// Forwards a request and returns the metadata version of the response.

@@ -99,6 +99,7 @@ fn run(controller: &FakeController) -> Running {
         broker_status.clone(),
         vec![controller.endpoint()],
         raftsman_net::Security::Plaintext,
+        Duration::from_secs(1),
     );
     let (wants_shutdown, wishes) = watch::channel(false);
     let (cache, epochs) = (MetadataCache::default(), Arc::new(Epochs::default()));

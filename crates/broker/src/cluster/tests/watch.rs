@@ -10,10 +10,14 @@ use super::fake_controller::{FakeController, Script};
 use crate::cluster::controller::Controllers;
 use crate::cluster::{BrokerStatus, MetadataWatch};
 
+const SESSION: std::time::Duration = std::time::Duration::from_secs(1);
+
 fn follow(endpoints: Vec<(String, u16)>) -> (tokio::task::JoinHandle<String>, watch::Receiver<Arc<MetadataImage>>) {
     let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
-    let (watch, images) =
-        MetadataWatch::new(Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext)), broker_status);
+    let (watch, images) = MetadataWatch::new(
+        Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext, SESSION)),
+        broker_status,
+    );
     (tokio::spawn(watch.follow()), images)
 }
 
@@ -23,16 +27,27 @@ fn feature(level: i16) -> MetadataRecord {
 
 fn batch(base_version: u64, level: i16) -> MetadataUpdate {
     let entry = MetadataEntry { base_version, records: vec![feature(level)] };
-    MetadataUpdate { update: Some(Update::Batch(pb::Batch::from(&entry))) }
+    MetadataUpdate { update: Some(Update::Batch(pb::Batch::from(&entry).to_bytes())) }
 }
 
 fn snapshot(version: u64, level: i16, last: bool) -> MetadataUpdate {
     let part = SnapshotPart { version, records: vec![pb::Record::from(&feature(level))], last };
-    MetadataUpdate { update: Some(Update::Snapshot(part)) }
+    MetadataUpdate { update: Some(Update::Snapshot(part.to_bytes())) }
 }
 
 fn level(image: &MetadataImage) -> i16 {
     image.features.get("metadata.version").copied().unwrap_or(0)
+}
+
+#[tokio::test]
+async fn large_and_small_entries_are_applied_in_order() {
+    let entry = MetadataEntry { base_version: 1, records: vec![feature(2); 2000] };
+    let large = MetadataUpdate { update: Some(Update::Batch(pb::Batch::from(&entry).to_bytes())) };
+    let controller =
+        FakeController::start(Script { feeds: vec![vec![batch(0, 1), large, batch(2, 3)]], ..Script::default() });
+    let (following, mut images) = follow(vec![controller.endpoint()]);
+    assert_eq!(level(&images.wait_for(|image| image.version == 3).await.unwrap()), 3);
+    following.abort();
 }
 
 #[tokio::test]
@@ -86,8 +101,11 @@ async fn the_next_controller_goes_on_where_the_last_one_died() {
 async fn a_controller_that_falls_behind_the_active_one_is_left() {
     let cut_off = FakeController::start(Script { feeds: vec![vec![batch(0, 1)]], ..Script::default() });
     let active = FakeController::start(Script { feeds: vec![vec![batch(1, 2)]], ..Script::default() });
-    let controllers =
-        Arc::new(Controllers::new(vec![cut_off.endpoint(), active.endpoint()], raftsman_net::Security::Plaintext));
+    let controllers = Arc::new(Controllers::new(
+        vec![cut_off.endpoint(), active.endpoint()],
+        raftsman_net::Security::Plaintext,
+        SESSION,
+    ));
     let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
     let (watch, mut images) = MetadataWatch::new(controllers.clone(), broker_status);
     let following = tokio::spawn(watch.follow());
@@ -102,7 +120,7 @@ async fn a_controller_that_falls_behind_the_active_one_is_left() {
 #[tokio::test]
 async fn a_record_of_a_newer_release_stops_the_broker_with_a_line() {
     let unknown = pb::Batch { base_version: 0, records: vec![pb::Record { record_version: 99, record: None }] };
-    let update = MetadataUpdate { update: Some(Update::Batch(unknown)) };
+    let update = MetadataUpdate { update: Some(Update::Batch(unknown.to_bytes())) };
     let controller = FakeController::start(Script { feeds: vec![vec![update]], ..Script::default() });
     let (following, _images) = follow(vec![controller.endpoint()]);
     let line = following.await.unwrap();

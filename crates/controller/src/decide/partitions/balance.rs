@@ -20,8 +20,38 @@ use super::election::change_between;
 use super::reassignment::{cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The maximum number of partitions that the balancer moves concurrently.
-pub const MAX_CONCURRENT_MOVES: usize = 10;
+/// The maximum number of partitions that one broker sends, and receives, concurrently. The moves share the broker's
+/// throttle, so too many would never catch up with their producers.
+pub const MAX_MOVES_PER_BROKER: usize = 10;
+/// The limit for the largest clusters. With the longest topic names, `balancer.moves` still fits a protocol string.
+const MAX_CONCURRENT_MOVES: usize = 120;
+
+/// The maximum number of partitions that the balancer moves concurrently in this cluster.
+fn max_moves(image: &MetadataImage) -> usize {
+    let brokers = image.brokers.keys().filter(|id| image.is_active(**id)).count();
+    (2 * brokers).clamp(MAX_MOVES_PER_BROKER, MAX_CONCURRENT_MOVES)
+}
+
+/// Counts the moves for which each broker sends or receives records.
+#[derive(Default)]
+struct Transfers {
+    senders: Vec<BrokerId>,
+    receivers: Vec<BrokerId>,
+}
+
+impl Transfers {
+    /// Counts a move from `leader` to the `added` replicas. Returns false instead if one of them is at its limit.
+    fn admit(&mut self, leader: Option<BrokerId>, added: &[BrokerId]) -> bool {
+        let is_full = |busy: &[BrokerId], id| busy.iter().filter(|it| **it == id).count() >= MAX_MOVES_PER_BROKER;
+        let sender = leader.filter(|_| !added.is_empty());
+        if sender.is_some_and(|id| is_full(&self.senders, id)) || added.iter().any(|id| is_full(&self.receivers, *id)) {
+            return false;
+        }
+        self.senders.extend(sender);
+        self.receivers.extend(added);
+        true
+    }
+}
 
 /// A partition that the balancer wants on other brokers.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,9 +71,9 @@ pub struct LoadFigures {
     pub disks: BTreeMap<BrokerId, (Space, u64)>,
 }
 
-/// Plans the next moves. Together with the running moves, they do not exceed `MAX_CONCURRENT_MOVES`.
+/// Plans the next moves. Together with the running moves, they do not exceed the limits of the cluster or a broker.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
-    let most = MAX_CONCURRENT_MOVES.saturating_sub(moves_under_way(image));
+    let most = max_moves(image).saturating_sub(moves_under_way(image));
     if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
         return Vec::new();
     }
@@ -64,9 +94,16 @@ pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<Propos
             })
             .collect(),
     };
-    let moves = plan_step(&cluster, most).moves.into_iter().map(|moved| {
+    let mut transfers = Transfers::default();
+    for state in image.balancer().moves.iter().filter_map(|at| moving_state(image, at)) {
+        transfers.senders.extend(state.leader);
+        transfers.receivers.extend(&state.adding_replicas);
+    }
+    let moves = plan_step(&cluster, most).moves.into_iter().filter_map(|moved| {
         let (_, at, state) = partitions[moved.partition];
-        ProposedMove { at, before: state.replicas.clone(), after: moved.replicas }
+        let added = Vec::from_iter(moved.replicas.iter().copied().filter(|id| !state.has_replica(*id)));
+        let proposal = ProposedMove { at, before: state.replicas.clone(), after: moved.replicas };
+        transfers.admit(state.leader, &added).then_some(proposal)
     });
     moves.collect()
 }
@@ -137,7 +174,7 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     if !is_enabled {
         moves.retain(|at| !cancel(context, &mut draft, at));
     } else if is_fully_replicated(draft.image()) {
-        let free = MAX_CONCURRENT_MOVES.saturating_sub(moves.len());
+        let free = max_moves(context.image).saturating_sub(moves.len());
         for proposal in proposed.iter().take(free) {
             moves.extend(start(context, &mut draft, proposal));
         }

@@ -185,6 +185,13 @@ mod tests {
     }
 
     #[test]
+    fn nearly_every_partition_of_a_large_cluster_has_its_own_replica_set() {
+        let partitions = place(&image(&[(None, BrokerState::Unfenced); 30]), 300, 3, 1);
+        let sets = BTreeSet::from_iter(partitions.into_iter().map(BTreeSet::from_iter));
+        assert!(sets.len() >= 275, "{} sets", sets.len());
+    }
+
+    #[test]
     fn ties_are_broken_at_random() {
         let image = image(&[(None, BrokerState::Unfenced); 3]);
         let firsts: BTreeSet<BrokerId> = (0..50).map(|seed| place(&image, 1, 1, seed)[0][0]).collect();

@@ -1,9 +1,8 @@
 use std::collections::VecDeque;
-use std::sync::Arc;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_metadata::MetadataImage;
-use raftsman_rpc::metadata::Batch;
 use tokio::sync::watch;
 
 /// The size limit of the recent entries that are kept for lagging watchers. Watchers further behind get a snapshot.
@@ -20,9 +19,9 @@ pub(crate) struct MetadataFeed {
 #[derive(Debug, Default)]
 struct FeedState {
     image: MetadataImage,
-    /// The most recently applied batches with their encoded sizes, oldest first. They let a lagging watcher catch up
+    /// The most recently applied batches in encoded form, oldest first. They let a lagging watcher catch up
     /// without a snapshot.
-    tail: VecDeque<(Arc<Batch>, usize)>,
+    tail: VecDeque<Bytes>,
     tail_bytes: usize,
     /// The size of the entries since the last snapshot was requested.
     log_bytes: u64,
@@ -33,7 +32,7 @@ struct FeedState {
 pub(crate) enum FeedRead {
     UpToDate,
     /// The next batches that the watcher lacks, oldest first.
-    Batches(Vec<Arc<Batch>>),
+    Batches(Vec<Bytes>),
     /// The whole image, because the watcher's version is too old.
     Snapshot(Box<MetadataImage>),
 }
@@ -55,20 +54,20 @@ impl MetadataFeed {
         self.version.subscribe()
     }
 
-    /// Adds applied batches with their encoded sizes, and the image after them.
-    pub fn advance(&self, image: MetadataImage, batches: Vec<(Arc<Batch>, usize)>) {
+    /// Adds applied batches in encoded form, and the image after them.
+    pub fn advance(&self, image: MetadataImage, batches: Vec<Bytes>) {
         let version = image.version;
         let mut state = self.state.lock();
         state.image = image;
-        for (batch, bytes) in batches {
-            state.tail_bytes += bytes;
-            state.log_bytes += bytes as u64;
-            state.tail.push_back((batch, bytes));
+        for batch in batches {
+            state.tail_bytes += batch.len();
+            state.log_bytes += batch.len() as u64;
+            state.tail.push_back(batch);
         }
         // Always keep the newest entry, however large. Otherwise every watcher would need a full snapshot.
         while state.tail.len() > 1 && (state.tail_bytes > MAX_TAIL_BYTES || state.tail.len() > MAX_TAIL_BATCHES) {
-            let Some((_, bytes)) = state.tail.pop_front() else { break };
-            state.tail_bytes -= bytes;
+            let Some(batch) = state.tail.pop_front() else { break };
+            state.tail_bytes -= batch.len();
         }
         drop(state);
         self.version.send_replace(version);
@@ -98,9 +97,7 @@ impl MetadataFeed {
             return FeedRead::UpToDate;
         };
         match usize::try_from(behind).ok().and_then(|behind| state.tail.len().checked_sub(behind)) {
-            Some(skip) => FeedRead::Batches(
-                state.tail.iter().skip(skip).take(max_batches).map(|(batch, _)| batch.clone()).collect(),
-            ),
+            Some(skip) => FeedRead::Batches(state.tail.iter().skip(skip).take(max_batches).cloned().collect()),
             None => FeedRead::Snapshot(Box::new(state.image.clone())),
         }
     }
@@ -114,8 +111,8 @@ mod tests {
         MetadataImage { version, ..MetadataImage::default() }
     }
 
-    fn batch(base_version: u64) -> (Arc<Batch>, usize) {
-        (Arc::new(Batch { base_version, records: vec![] }), 1 << 20)
+    fn batch(base_version: u8) -> Bytes {
+        vec![base_version; 1 << 20].into()
     }
 
     #[test]
@@ -125,7 +122,7 @@ mod tests {
         feed.advance(image(1), vec![batch(0)]);
         feed.advance(image(2), vec![batch(1)]);
         let versions = |read| match read {
-            FeedRead::Batches(batches) => batches.iter().map(|b| b.base_version).collect::<Vec<_>>(),
+            FeedRead::Batches(batches) => batches.iter().map(|b| b[0]).collect::<Vec<_>>(),
             other => panic!("{other:?}"),
         };
         assert_eq!(versions(feed.read_from(0, 10)), [0, 1]);

@@ -2,10 +2,10 @@ use std::io::{self, Cursor};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use openraft::storage::{RaftSnapshotBuilder, RaftStateMachine, Snapshot};
 use openraft::{EntryPayload, OptionalSend};
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
-use raftsman_rpc::ConvertError;
 use raftsman_rpc::metadata::Batch;
 
 use super::feed::MetadataFeed;
@@ -17,6 +17,8 @@ use crate::raft::types::{
 
 /// The pause before a snapshot that could not be written or read is tried again.
 const RETRY: Duration = Duration::from_millis(500);
+/// The size of the largest entry that is replayed on Raft's thread, which also carries votes and brokers' heartbeats.
+const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// The metadata image in memory. At startup the image is rebuilt from the newest snapshot and the log after it.
 pub(crate) struct StateMachine {
@@ -56,18 +58,21 @@ impl StateMachine {
         self.state.last_applied.map(|log_id| log_id.index)
     }
 
-    fn apply_batch(
-        image: &mut MetadataImage,
-        entry: EncodedEntry,
-        applied: &mut Vec<(Arc<Batch>, usize)>,
-    ) -> Result<Applied, ConvertError> {
-        let bytes = entry.0.len();
-        let batch = Batch::from_bytes(entry.0)?;
-        let outcome = image.replay(&MetadataEntry::try_from(&batch)?);
+    /// Replays an entry, and adds it to `applied` unless it is stale.
+    async fn apply_batch(&mut self, entry: EncodedEntry, applied: &mut Vec<Bytes>) -> io::Result<Applied> {
+        let mut image = self.state.image.clone();
+        let bytes = entry.0.clone();
+        let replay = move || {
+            let decoded = Batch::from_bytes(bytes).and_then(|batch| MetadataEntry::try_from(&batch));
+            let outcome = image.replay(&decoded.map_err(io::Error::other)?);
+            Ok((image, outcome))
+        };
+        let (image, outcome) = if entry.0.len() > MAX_INLINE_BYTES { off_thread(replay).await } else { replay() }?;
+        self.state.image = image;
         if outcome == EntryOutcome::Applied {
-            applied.push((Arc::new(batch), bytes));
+            applied.push(entry.0);
         }
-        Ok(Applied::Entry { outcome, version: image.version })
+        Ok(Applied::Entry { outcome, version: self.state.image.version })
     }
 }
 
@@ -88,7 +93,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         for entry in entries {
             let reply = match entry.payload {
                 EntryPayload::Blank => Applied::Nothing,
-                EntryPayload::Normal(encoded) => Self::apply_batch(&mut self.state.image, encoded, &mut batches)
+                EntryPayload::Normal(encoded) => self.apply_batch(encoded, &mut batches).await
                     .map_err(|e| {
                         tracing::error!(entry = %entry.log_id, error = %e, "the metadata log cannot be replayed; this controller stops");
                         StorageIOError::apply(entry.log_id, &e)
@@ -224,7 +229,7 @@ where
     }
 }
 
-/// Runs snapshot encoding or I/O on a blocking thread, so that it does not delay Raft's heartbeats.
+/// Runs a long computation or I/O on a blocking thread, so that it does not delay Raft's heartbeats.
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await.unwrap_or_else(|e| Err(io::Error::other(e)))
 }

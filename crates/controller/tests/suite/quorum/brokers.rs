@@ -80,12 +80,14 @@ pub async fn watch(client: &mut ControllerClient<Channel>, reached: impl Fn(&Met
         while !reached(&image) {
             match updates.message().await.unwrap().expect("the stream goes on").update.unwrap() {
                 pb::metadata_update::Update::Snapshot(part) => {
+                    let part = pb::SnapshotPart::from_bytes(part).unwrap();
                     records.extend(part.records.iter().map(|r| MetadataRecord::try_from(r).unwrap()));
                     if part.last {
                         image = MetadataImage::from_snapshot(part.version, records.drain(..));
                     }
                 }
                 pb::metadata_update::Update::Batch(batch) => {
+                    let batch = raftsman_rpc::metadata::Batch::from_bytes(batch).unwrap();
                     image.replay(&MetadataEntry::try_from(&batch).unwrap());
                 }
             }

@@ -1,0 +1,59 @@
+//! The timers of a broker's connections to the controllers. They follow `broker.session.timeout.ms`, so that raising
+//! that setting calms a large or overloaded cluster.
+
+use std::time::Duration;
+
+use raftsman_types::Backoff;
+
+pub(super) const MIN_BACKOFF: Duration = Duration::from_millis(30);
+const MAX_BACKOFF: Duration = Duration::from_millis(300);
+const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
+const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Timers {
+    pub(super) session_timeout: Duration,
+}
+
+impl Timers {
+    /// How long a connection may be unresponsive before it counts as dead. The rest of the session timeout remains for
+    /// finding another controller.
+    pub(super) fn silence_limit(self) -> Duration {
+        (self.session_timeout / 3).clamp(MIN_SILENCE_LIMIT, MAX_SILENCE_LIMIT)
+    }
+
+    /// How long an idempotent request waits for one controller's response before it is retried on the next controller.
+    pub(crate) fn attempt_timeout(self) -> Duration {
+        2 * self.silence_limit()
+    }
+
+    /// The backoff that follows `previous`, which is zero before the first retry. Random jitter shortens it by up to a
+    /// third, so that brokers that lost their controller together do not retry together.
+    pub(super) fn backoff_after(self, previous: Duration) -> Duration {
+        let max = (self.session_timeout / 40).clamp(MIN_BACKOFF, MAX_BACKOFF);
+        let backoff = Backoff { initial: MIN_BACKOFF, max }.after(previous);
+        backoff - backoff.mul_f64(rand::random::<f64>() / 3.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn timers_follow_the_session_timeout_within_limits() {
+        for (session_ms, silence_ms, backoff_ms) in
+            [(2, 1000, 30), (1000, 1000, 30), (9000, 3000, 225), (600_000, 10_000, 300)]
+        {
+            let timers = Timers { session_timeout: Duration::from_millis(session_ms) };
+            assert_eq!(timers.silence_limit().as_millis(), silence_ms);
+            assert!(timers.backoff_after(Duration::ZERO) <= MIN_BACKOFF);
+            let backoffs = std::iter::successors(Some(Duration::ZERO), |last| Some(timers.backoff_after(*last)));
+            let settled = BTreeSet::from_iter(backoffs.skip(20).take(100).map(|backoff| backoff.as_millis()));
+            assert!(settled.len() > 1, "no jitter");
+            assert!(settled.iter().all(|ms| (backoff_ms * 2 / 3..=backoff_ms).contains(ms)), "{settled:?}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! The start and the end of a controller epoch.
+
+use raftsman_types::MonotonicTime;
+use rand::Rng;
+
+use super::pipeline::{Internal, Origin, Pipeline};
+use super::{ACTIVATION_RETRY, Actor, Balancer, Effect, Incidents, NotDecided, Pacing, Phase, Reports};
+use crate::decide::Controllers;
+
+impl<R: Rng> Actor<R> {
+    pub(super) fn become_active(&mut self, now: MonotonicTime, epoch: u64, effects: &mut Vec<Effect>) {
+        self.phase = Phase::Active(epoch);
+        self.pipeline = Pipeline::new(&self.applied);
+        effects.push(Effect::Active(true));
+        self.reports.repeat_elections(now);
+        let mut wanted = Vec::new();
+        self.sessions.activate(now, &self.applied, &mut wanted);
+        self.carry_out(now, wanted, effects);
+        if self.applied.cluster_id.is_none() {
+            self.request_internally(Internal::FormCluster);
+        }
+        self.rebalance_soon(now);
+    }
+
+    /// Drops everything that is decided but not committed. If this node still leads, it activates
+    /// itself again.
+    pub(super) fn reload(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>, failure: NotDecided) {
+        let version = self.applied.version;
+        if let Some(in_flight) = self.in_flight.take() {
+            in_flight.parked.into_iter().for_each(|parked| self.release(parked, Some(failure), version, effects));
+        }
+        self.drop_unproposed(effects);
+        let was_active = self.is_active();
+        if was_active {
+            effects.push(Effect::Active(false));
+        }
+        // An entry with an unknown outcome may still be applied, so activate again immediately to
+        // settle the outcome. After other failures, back off, because Raft may keep rejecting entries.
+        let is_open = was_active && failure == NotDecided::Unknown;
+        let retry = if is_open { now } else { now + ACTIVATION_RETRY };
+        self.phase = Phase::Waiting(retry);
+    }
+
+    pub(super) fn deactivate(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
+        if self.phase == Phase::Inactive {
+            return;
+        }
+        self.orphan();
+        self.drop_unproposed(effects);
+        let version = self.applied.version;
+        for (id, _) in std::mem::take(&mut self.queue) {
+            effects.push(Effect::Reply { id, reply: Err(NotDecided::NotActive), version });
+        }
+        if self.is_active() {
+            effects.push(Effect::Active(false));
+        }
+        self.phase = Phase::Inactive;
+        self.controllers = Controllers::default();
+        self.reports = Reports::default();
+        self.demotions.degradation.forget_measurements();
+        let mut wanted = Vec::new();
+        self.sessions.deactivate(&mut wanted);
+        self.carry_out(now, wanted, effects);
+    }
+
+    /// Sets aside the replies of the in-flight entry until the driver reports the entry's outcome.
+    pub(super) fn orphan(&mut self) {
+        if let Some(in_flight) = self.in_flight.take() {
+            self.orphans.insert(in_flight.proposal, in_flight.parked);
+        }
+    }
+
+    /// Drops the entries that were never proposed, and the running decision.
+    fn drop_unproposed(&mut self, effects: &mut Vec<Effect>) {
+        let version = self.applied.version;
+        for parked in std::mem::take(&mut self.pipeline).into_parked() {
+            self.release(parked, Some(NotDecided::NotActive), version, effects);
+        }
+        if let Some(Origin::External(id)) = self.deciding.take() {
+            effects.push(Effect::Reply { id, reply: Err(NotDecided::NotActive), version });
+        }
+        self.urgent.clear();
+        self.internal.clear();
+        self.rebalance_at = None;
+        self.balancer = Balancer::default();
+        self.incidents = Incidents::default();
+        self.pacing = Pacing::default();
+    }
+}
