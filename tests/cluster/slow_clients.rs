@@ -64,7 +64,11 @@ impl Broker {
 }
 
 fn frame<R: Request>(request: &R) -> Bytes {
-    let header = RequestHeader { api_key: R::KEY.code(), api_version: VERSION, correlation_id: 1, client_id: None };
+    frame_of_version(request, VERSION)
+}
+
+fn frame_of_version<R: Request>(request: &R, api_version: i16) -> Bytes {
+    let header = RequestHeader { api_key: R::KEY.code(), api_version, correlation_id: 1, client_id: None };
     encode_request(&header, request).expect("the request is valid").into_contiguous()
 }
 
@@ -119,7 +123,9 @@ impl Consumer {
             assert_eq!(partition.error_code, 0);
             let offset = &mut self.offsets[partition.partition_index as usize];
             for batch in split_batches(partition.records.unwrap_or_default().into_contiguous(), false) {
-                assert_eq!(batch.expect("the batch is whole").base_offset(), *offset);
+                let batch = batch.expect("the batch is whole");
+                batch.check_crc().expect("the batch is intact");
+                assert_eq!(batch.base_offset(), *offset);
                 *offset += 1;
             }
         }
@@ -155,6 +161,45 @@ fn consumers_that_never_read_hold_up_neither_producers_nor_other_consumers() {
     assert!(broker.metric("raftsman_network_stalled_connections_total ") > 0);
     drop((never_read, consumer));
     wait_until("all memory to be released", WAIT_TIMEOUT, || broker.metric(USED) == 0);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
+    let file_system = rustix::fs::statfs(std::env::temp_dir()).expect("the directory exists").f_type;
+    let is_supported = matches!(file_system, 0xef53 | 0x5846_5342);
+    for is_enabled in [true, false] {
+        // The first batch of each partition is in a sealed segment, which the cache of recent batches does not serve.
+        let enable = is_enabled.to_string();
+        let broker = Broker::start(12, &[("fetch.zero.copy.enable", &enable), ("log.segment.bytes", "1048576")], &[]);
+        (0..24).for_each(|batch| broker.produce(batch % 12, 1_000_000));
+        // If the kernel has evicted the batches, the first consumer has them verified for the second.
+        for _ in 0..2 {
+            let mut consumer = Consumer::start(&broker);
+            wait_until("the response", WAIT_TIMEOUT, || broker.metric(USED) > 0);
+            wait_until("the consumer to read everything", WAIT_TIMEOUT, || {
+                consumer.read(2 * MIB);
+                consumer.records() == 24
+            });
+        }
+        assert_eq!(broker.metric("raftsman_fetch_zero_copy_bytes_total ") > 0, is_enabled && is_supported);
+
+        // A fetch that waits for more bytes keeps its pinned batches, and down-conversion needs a copy.
+        for version in [3, VERSION] {
+            let partitions = vec![FetchPartition { partition_max_bytes: 9 << 20, ..Default::default() }];
+            let topics = vec![FetchTopic { topic: TOPIC.into(), partitions, ..Default::default() }];
+            let request =
+                FetchRequest { topics, max_wait_ms: 50, min_bytes: 9 << 20, max_bytes: 9 << 20, ..Default::default() };
+            let mut stream = wire::connect(broker.address);
+            stream.write_all(&frame_of_version(&request, version)).expect("the request is read");
+            let response = wire::read_response(&mut stream).expect("the consumer is served");
+            let (_, response) = decode_response::<FetchRequest>(response.into(), version).expect("it is valid");
+            let records = response.responses[0].partitions[0].records.clone().expect("records").into_contiguous();
+            assert_eq!(records.len() / 1_000_000, 2);
+            assert_eq!(records[16], if version == VERSION { 2 } else { 1 }, "the magic byte");
+        }
+        wait_until("all memory to be released", WAIT_TIMEOUT, || broker.metric(USED) == 0);
+    }
 }
 
 /// At this rate, the socket does not become writable within the time that closes a stalled connection.

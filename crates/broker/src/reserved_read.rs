@@ -16,7 +16,7 @@ pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>
     let mut fetched = fetch(FetchRead { max_bytes, at_least_one: false, ..read }).await?;
     let has_more =
         fetched.diverging.is_none() && !fetched.is_pending && fetched.next_offset < fetched.end_for(read.isolation);
-    if read.at_least_one && fetched.chunks.is_empty() && has_more {
+    if read.at_least_one && fetched.is_empty() && has_more {
         // The size of a batch from object storage is unknown. Nothing is reserved for it, as it is already cached.
         if !memory.reserve_batch(fetched.oversized_bytes.unwrap_or(0)) {
             return Ok((fetched, false));

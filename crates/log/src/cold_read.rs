@@ -4,7 +4,7 @@
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, OnceLock};
 
-use crate::fs::File;
+use crate::fs::{File, ZeroCopyFile};
 
 /// Bytes of a file that a read needs and that are not in memory.
 #[derive(Debug, Clone)]
@@ -54,6 +54,10 @@ impl File for FileReader {
             // Only the first cache miss is recorded, because the caller discards everything read after it.
             let _ = missing.set(cold);
         })
+    }
+
+    fn zero_copy(&self) -> Option<&ZeroCopyFile> {
+        self.file.zero_copy()
     }
 
     fn write_all_at(&self, _bytes: &[u8], _offset: u64) -> io::Result<()> {

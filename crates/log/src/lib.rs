@@ -13,7 +13,7 @@
 //! - Data from disk is checked before it is returned: CRC, offset and leader epoch of each batch.
 //! - A failed write or sync is final. The log returns the same error to every later call, because
 //!   only recovery, when the log is opened again, can tell what is on disk.
-//! - An idle log holds no open file and almost no memory.
+//! - An idle log holds no open file and almost no memory, once its batches are too old for zero-copy reads.
 //!
 //! # Rules for changes
 //!
@@ -110,7 +110,7 @@ pub use journal::{Journal, JournalCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupTicket, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
     PreviousShutdown, ReadData, Recovery, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan, SegmentScrub, SegmentSpan,
-    SegmentTime, TimestampLookup,
+    SegmentTime, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};

@@ -28,6 +28,8 @@ pub struct ResponseBudget {
     pub waits: Counter,
     /// Connections that were closed to reclaim memory, because their clients read nothing.
     pub stalled_connections: Counter,
+    /// The bytes of responses that were sent directly from the page cache.
+    pub zero_copy_bytes: Counter,
 }
 
 /// The fetches that wait for memory.
@@ -54,6 +56,7 @@ impl ResponseBudget {
             batch_queue: Queue::default(),
             waits: Counter::default(),
             stalled_connections: Counter::default(),
+            zero_copy_bytes: Counter::default(),
         })
     }
 
@@ -104,7 +107,7 @@ impl ResponseBudget {
 /// A response's part of the budget. It is released on drop.
 #[derive(Debug)]
 pub struct Reservation {
-    budget: Arc<ResponseBudget>,
+    pub(crate) budget: Arc<ResponseBudget>,
     reserved: usize,
     /// The part of `reserved` that records occupy.
     filled: usize,

@@ -1,16 +1,33 @@
 use bytes::{Bytes, BytesMut};
+use raftsman_records::PinnedBytes;
+
+#[derive(Debug, Clone)]
+pub enum FramePart {
+    Memory(Bytes),
+    /// The records of a zero-copy read.
+    Pinned(PinnedBytes),
+}
+
+impl FramePart {
+    pub fn length(&self) -> usize {
+        match self {
+            FramePart::Memory(bytes) => bytes.len(),
+            FramePart::Pinned(pinned) => pinned.length,
+        }
+    }
+}
 
 /// An encoded message with its length prefix of four bytes, in chunks for a vectored write.
 #[derive(Debug, Clone, Default)]
 pub struct Frame {
-    chunks: Vec<Bytes>,
+    parts: Vec<FramePart>,
     length: usize,
 }
 
 impl Frame {
-    pub(crate) fn new(chunks: Vec<Bytes>) -> Frame {
-        let length = chunks.iter().map(Bytes::len).sum();
-        Frame { chunks, length }
+    pub(crate) fn new(parts: Vec<FramePart>) -> Frame {
+        let length = parts.iter().map(FramePart::length).sum();
+        Frame { parts, length }
     }
 
     /// Length in bytes, the length prefix included.
@@ -23,21 +40,31 @@ impl Frame {
         self.length == 0
     }
 
-    pub fn chunks(&self) -> &[Bytes] {
-        &self.chunks
+    pub fn into_parts(self) -> Vec<FramePart> {
+        self.parts
     }
 
-    pub fn into_chunks(self) -> Vec<Bytes> {
-        self.chunks
+    /// The parts of a frame that is entirely in memory, as all are but a broker's Fetch responses.
+    ///
+    /// # Panics
+    /// If any bytes are pinned.
+    pub fn into_chunks(self) -> impl ExactSizeIterator<Item = Bytes> {
+        self.parts.into_iter().map(|part| match part {
+            FramePart::Memory(bytes) => bytes,
+            FramePart::Pinned(_) => panic!("pinned bytes can only be sent"),
+        })
     }
 
     /// The frame as one chunk. Copies only if there are several.
-    pub fn into_contiguous(mut self) -> Bytes {
-        if self.chunks.len() < 2 {
-            return self.chunks.pop().unwrap_or_default();
+    ///
+    /// # Panics
+    /// If any bytes are pinned.
+    pub fn into_contiguous(self) -> Bytes {
+        if self.parts.len() < 2 {
+            return self.into_chunks().next().unwrap_or_default();
         }
         let mut whole = BytesMut::with_capacity(self.length);
-        self.chunks.iter().for_each(|chunk| whole.extend_from_slice(chunk));
+        self.into_chunks().for_each(|chunk| whole.extend_from_slice(&chunk));
         whole.freeze()
     }
 }

@@ -19,7 +19,7 @@ mod writer;
 
 pub use api_key::ApiKey;
 pub use error::{DecodeError, EncodeError};
-pub use frame::Frame;
+pub use frame::{Frame, FramePart};
 pub use header::RequestHeader;
 pub use message::{AnyMessage, Message, Request, decode_response, encode_request, encode_response};
 pub use reader::{MAX_ARRAY_ELEMENTS, MAX_TAGGED_FIELDS, Reader};

@@ -1,30 +1,41 @@
 use bytes::{Bytes, BytesMut};
-use raftsman_records::Chunks;
+use raftsman_records::{Chunks, PinnedBytes};
 
 /// The bytes of a `records` field in the chunks in which they arrived. Reading and writing them
 /// never copies.
 #[derive(Debug, Clone, Default)]
 pub struct Records {
+    /// The bytes before `chunks`. Only a broker's outgoing Fetch response has any.
+    pub(crate) pinned: Vec<PinnedBytes>,
     chunks: Chunks,
 }
 
 impl Records {
+    /// The result of a zero-copy read, which can only be encoded and sent.
+    pub fn with_pinned(pinned: Vec<PinnedBytes>, chunks: Chunks) -> Records {
+        Records { pinned, ..Records::from(chunks) }
+    }
+
     /// Length in bytes.
     pub fn len(&self) -> usize {
-        self.chunks.iter().map(Bytes::len).sum()
+        PinnedBytes::total_length(&self.pinned) + self.chunks.iter().map(Bytes::len).sum::<usize>()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.chunks.is_empty()
+        self.pinned.is_empty() && self.chunks.is_empty()
     }
 
-    /// The chunks in order. No chunk is empty.
+    /// The chunks in memory, in order. No chunk is empty.
     pub fn chunks(&self) -> &[Bytes] {
         &self.chunks
     }
 
     /// The bytes as one chunk. Copies only if there are several.
+    ///
+    /// # Panics
+    /// If any bytes are pinned.
     pub fn into_contiguous(mut self) -> Bytes {
+        assert!(self.pinned.is_empty(), "pinned bytes can only be sent");
         if self.chunks.len() < 2 {
             return self.chunks.pop().unwrap_or_default();
         }
@@ -49,14 +60,16 @@ impl From<Vec<Bytes>> for Records {
 impl From<Chunks> for Records {
     fn from(mut chunks: Chunks) -> Records {
         chunks.retain(|chunk| !chunk.is_empty());
-        Records { chunks }
+        Records { pinned: Vec::new(), chunks }
     }
 }
 
 /// Records are equal if their bytes are, however these are split into chunks.
 impl PartialEq for Records {
     fn eq(&self, other: &Records) -> bool {
-        self.len() == other.len() && self.chunks.iter().flatten().eq(other.chunks.iter().flatten())
+        self.pinned == other.pinned
+            && self.len() == other.len()
+            && self.chunks.iter().flatten().eq(other.chunks.iter().flatten())
     }
 }
 

@@ -1,7 +1,7 @@
 use bytes::Bytes;
 use raftsman_types::Uuid;
 
-use crate::{EncodeError, Frame, Records, Str};
+use crate::{EncodeError, Frame, FramePart, Records, Str};
 
 /// Shorter bytes are copied into the buffer. Longer ones become a chunk of their own, which is
 /// cheaper in a vectored write.
@@ -14,7 +14,7 @@ pub struct Writer {
     /// Begins with space for the length prefix.
     buffer: Vec<u8>,
     /// Chunks that belong between `buffer[..at]` and `buffer[at..]`, in order.
-    inserts: Vec<(usize, Bytes)>,
+    inserts: Vec<(usize, FramePart)>,
     inserted: usize,
 }
 
@@ -53,29 +53,29 @@ impl Writer {
     pub fn finish(mut self) -> Frame {
         let length = i32::try_from(self.len()).expect("a frame is shorter than 2 GiB");
         self.buffer[..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
-        Frame::new(self.into_chunks(0))
+        Frame::new(self.into_parts(0))
     }
 
     /// Everything written as one chunk without a length prefix, for data inside other messages.
     pub fn into_bytes(self) -> Bytes {
-        Frame::new(self.into_chunks(PREFIX_BYTES)).into_contiguous()
+        Frame::new(self.into_parts(PREFIX_BYTES)).into_contiguous()
     }
 
-    fn into_chunks(self, start: usize) -> Vec<Bytes> {
+    fn into_parts(self, start: usize) -> Vec<FramePart> {
         let small = Bytes::from(self.buffer);
-        let mut chunks = Vec::with_capacity(2 * self.inserts.len() + 1);
+        let mut parts = Vec::with_capacity(2 * self.inserts.len() + 1);
         let mut from = start;
-        for (at, bytes) in self.inserts {
+        for (at, part) in self.inserts {
             if at > from {
-                chunks.push(small.slice(from..at));
+                parts.push(FramePart::Memory(small.slice(from..at)));
             }
-            chunks.push(bytes);
+            parts.push(part);
             from = at;
         }
         if from < small.len() {
-            chunks.push(small.slice(from..));
+            parts.push(FramePart::Memory(small.slice(from..)));
         }
-        chunks
+        parts
     }
 
     /// Writes a `bool` as one byte.
@@ -168,9 +168,13 @@ impl Writer {
         if bytes.len() < BY_REFERENCE_BYTES {
             self.buffer.extend_from_slice(bytes);
         } else {
-            self.inserted += bytes.len();
-            self.inserts.push((self.buffer.len(), bytes.clone()));
+            self.insert(FramePart::Memory(bytes.clone()));
         }
+    }
+
+    fn insert(&mut self, part: FramePart) {
+        self.inserted += part.length();
+        self.inserts.push((self.buffer.len(), part));
     }
 
     pub fn bytes(&mut self, value: &Bytes, flexible: bool) -> Result<(), EncodeError> {
@@ -191,6 +195,7 @@ impl Writer {
         match value {
             Some(records) => {
                 self.length("records field", records.len(), flexible)?;
+                records.pinned.iter().for_each(|pinned| self.insert(FramePart::Pinned(pinned.clone())));
                 records.chunks().iter().for_each(|chunk| self.append(chunk));
             }
             None => self.null_length(flexible),

@@ -15,6 +15,7 @@ mod error;
 mod header;
 mod legacy;
 mod limits;
+mod pinned;
 mod record;
 mod record_checks;
 mod rewrite;
@@ -26,7 +27,7 @@ pub use batch::{DEFAULT_MAX_DECOMPRESSED_BYTES, RecordBatch};
 pub use builder::BatchBuilder;
 pub use compression::{Compression, CompressionError, decompress};
 pub use control::{ControlRecord, ControlRecordType, end_transaction_marker};
-pub use crc::{crc32c, find_checksummed_length, find_flipped_bit};
+pub use crc::{crc32, crc32c, find_checksummed_length, find_flipped_bit};
 pub use error::{BatchError, DownConversionError, InvalidRecords, RecordError, RecordErrors, RecordFault};
 pub use header::{
     BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchHeader, MAGIC_V2, NO_SEQUENCE, NO_TIMESTAMP,
@@ -34,6 +35,7 @@ pub use header::{
 };
 pub use legacy::{DownConverter, LegacyFormat, StoredMessage};
 pub use limits::{TargetCompression, TimestampType, ValidationLimits};
+pub use pinned::{PinnedBytes, PinnedPages};
 pub use record::{Inspect, Record, RecordHeader, RecordIter, RecordView};
 pub use rewrite::{empty_batch, filler_batch, rewrite_batch};
 pub use split::{BatchIter, Chunks, split_batches};

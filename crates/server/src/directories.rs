@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
-use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs};
+use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
 use raftsman_log::{LogError, OpenFiles};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
@@ -110,6 +110,7 @@ impl DirectoriesError {
 /// A node's data directories. All but the failed ones are formatted, checked and locked.
 #[derive(Debug, Default)]
 pub struct Directories {
+    zero_copy: Arc<ZeroCopy>,
     node_id: i32,
     formatted: Vec<(PathBuf, MetaProperties)>,
     failed: Vec<PathBuf>,
@@ -124,6 +125,11 @@ pub struct Directories {
 }
 
 impl Directories {
+    /// Allows zero-copy reads, whose pipes get a quarter as many file descriptors as the segment files.
+    pub fn enable_zero_copy(&self) {
+        self.zero_copy.enable(open_log_files(Machine::detect()) / 4);
+    }
+
     /// Opens every directory of `log.dirs` and, for a controller, that of the metadata log. New
     /// ones are created and formatted, with an id from `random`. The others must all belong to this
     /// node and to one cluster. Failed ones in `log.dirs` are logged and left out, as long as one
@@ -144,7 +150,8 @@ impl Directories {
         let alone = metadata_log_dir.filter(|path| !log_dirs.iter().any(|other| other == path));
         for path in log_dirs.iter().map(PathBuf::as_path).chain(alone) {
             // Each directory needs its own `RealFs`, because it may be on another file system.
-            let mut fs: Arc<dyn FileSystem> = Arc::new(RealFs::new());
+            let mut fs: Arc<dyn FileSystem> =
+                Arc::new(RealFs::new().with_zero_copy(Arc::clone(&directories.zero_copy)));
             if log_dirs.len() > 1 {
                 fs = Arc::new(IsolatedFs::new(fs));
             }

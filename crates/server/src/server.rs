@@ -126,7 +126,11 @@ fn prepare_directories(config: &ServerConfig) -> Result<Directories, Directories
     if let Some(configured) = metadata_log_dir {
         check_metadata_location(&config.log_dirs, configured)?;
     }
-    Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)
+    let directories = Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)?;
+    if config.settings.flag(raftsman_settings::node::FETCH_ZERO_COPY_ENABLE) {
+        directories.enable_zero_copy();
+    }
+    Ok(directories)
 }
 
 fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {

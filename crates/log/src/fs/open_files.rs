@@ -288,6 +288,10 @@ impl SegmentFile {
         Ok(file)
     }
 
+    pub(crate) fn if_open(&self) -> Option<Arc<dyn File>> {
+        self.slot.get()?.lock().file.clone()
+    }
+
     pub(crate) fn is_open(&self) -> bool {
         self.slot.get().is_some_and(|slot| slot.lock().file.is_some())
     }

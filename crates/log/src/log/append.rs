@@ -350,7 +350,7 @@ impl Log {
         self.unsynced_side_files.extend(active.index_paths(&self.storage));
         self.unsynced_side_files.push(snapshot_path(&self.storage, base_offset));
         if !active.is_dirty() {
-            active.close_file();
+            active.close_cold_file();
         }
         self.segments.push(created);
         self.names_changed += 1;

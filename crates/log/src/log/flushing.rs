@@ -90,7 +90,7 @@ impl Log {
                 let segment = &mut self.segments[i];
                 segment.mark_synced(synced.size);
                 if is_sealed && !segment.is_dirty() {
-                    segment.close_file();
+                    segment.close_cold_file();
                 }
             }
         }

@@ -32,7 +32,7 @@ pub(crate) use partition_files::{CORRUPT_SUFFIX, base_offset_of, is_replica_file
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};
 pub use open::{LogOpening, OpeningWork, PreviousShutdown};
-pub use reading::ReadData;
+pub use reading::{ReadData, Transfer};
 pub use recovery::Recovery;
 pub use retention::{DeletedSegments, SEGMENTS_PER_STEP, SegmentSpan};
 pub use scrubbing::{ScrubVerdict, SegmentScrub};
@@ -249,10 +249,19 @@ impl Log {
     /// bytes stays open, because only its handle is sure to report a failed write-back. Returns
     /// whether everything was closed.
     pub fn release_files(&mut self) -> bool {
+        self.release_files_with(Segment::close_file)
+    }
+
+    /// Like [`Log::release_files`], but keeps files open for the few minutes in which they can serve zero-copy reads.
+    pub fn release_cold_files(&mut self) -> bool {
+        self.release_files_with(Segment::close_cold_file)
+    }
+
+    fn release_files_with(&mut self, close: fn(&mut Segment)) -> bool {
         self.tail.clear();
         for segment in &mut self.segments {
             if !segment.is_dirty() {
-                segment.close_file();
+                close(segment);
             }
         }
         !self.segments.iter().any(Segment::is_open)

@@ -1,5 +1,7 @@
+use std::ops::Range;
+
 use bytes::Bytes;
-use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, Chunks};
+use raftsman_records::{BATCH_HEADER_BYTES, BatchError, BatchHeader, Chunks, PinnedBytes};
 use raftsman_types::Offset;
 
 use super::Log;
@@ -11,8 +13,19 @@ use crate::read_buffer::READ_BUFFERS;
 use crate::segment::{FoundBatch, Segment};
 use crate::storage::LogStorage;
 
+/// How a read returns its batches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Transfer {
+    /// All batches are in the process's memory.
+    Copy,
+    /// The first batches may be pinned in the page cache, from where they can only be sent to a socket.
+    ZeroCopy,
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadData {
+    /// The batches before `chunks`, all of which have records. Empty unless the read allows zero-copy.
+    pub pinned: Vec<PinnedBytes>,
     /// The batches in order; each chunk has only whole batches. The first batch may begin before
     /// the requested offset.
     pub chunks: Chunks,
@@ -25,11 +38,11 @@ pub struct ReadData {
 
 impl ReadData {
     pub fn len(&self) -> usize {
-        self.chunks.iter().map(Bytes::len).sum()
+        PinnedBytes::total_length(&self.pinned) + self.chunks.iter().map(Bytes::len).sum::<usize>()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.chunks.is_empty()
+        self.pinned.is_empty() && self.chunks.is_empty()
     }
 }
 
@@ -40,6 +53,7 @@ struct ReadState {
     at_least_one: bool,
     /// Whether there is nothing to read within the requested offset and size limits.
     is_over: bool,
+    transfer: Transfer,
 }
 
 impl ReadState {
@@ -65,6 +79,29 @@ impl ReadState {
             self.data.next_offset = header.next_offset();
         }
         (taken, self.remaining_bytes == 0)
+    }
+
+    /// Pins as many batches from `position` on as possible, and returns the position after them.
+    fn pin(&mut self, segment: &Segment, file: &dyn File, mut position: u64) -> u64 {
+        while self.transfer == Transfer::ZeroCopy
+            && self.data.chunks.is_empty()
+            && let Some(pinned) = segment.pin(file, position, self.remaining_bytes, self.upto)
+        {
+            let length = PinnedBytes::total_length(&pinned.parts);
+            position += length as u64;
+            segment.move_cursor(self.data.next_offset, pinned.next_offset, position);
+            self.remaining_bytes -= length;
+            self.data.next_offset = pinned.next_offset;
+            self.data.pinned.extend(pinned.parts);
+        }
+        position
+    }
+
+    /// Lets later reads pin the batches that this read has verified.
+    fn mark_verified(&self, segment: &Segment, file: &dyn File, position: u64, batches: &Bytes) {
+        if self.transfer == Transfer::ZeroCopy {
+            segment.mark_verified(file, position, batches);
+        }
     }
 
     fn push(&mut self, bytes: Bytes) {
@@ -105,8 +142,23 @@ impl Log {
         upto: Offset,
         at_least_one: bool,
     ) -> Result<Result<ReadData, ColdRead>, ReadError> {
+        self.read_for_transfer(from, max_bytes, upto, at_least_one, Transfer::Copy)
+    }
+
+    /// Like [`Log::read_without_waiting`], with a choice of how the batches are returned.
+    ///
+    /// # Errors
+    /// As for [`Log::read`].
+    pub fn read_for_transfer(
+        &self,
+        from: Offset,
+        max_bytes: usize,
+        upto: Offset,
+        at_least_one: bool,
+        transfer: Transfer,
+    ) -> Result<Result<ReadData, ColdRead>, ReadError> {
         self.check_online()?;
-        let mut reading = self.begin_read(from, max_bytes, upto, at_least_one)?;
+        let mut reading = ReadState { transfer, ..self.begin_read(from, max_bytes, upto, at_least_one)? };
         if reading.is_over || self.read_cached(from, &mut reading) {
             return Ok(Ok(reading.data));
         }
@@ -146,10 +198,10 @@ impl Log {
         if from < start || from > end {
             return Err(ReadError::OutOfRange { offset: from, start, end });
         }
-        let data = ReadData { chunks: Chunks::new(), next_offset: from, oversized_bytes: None };
+        let data = ReadData { next_offset: from, ..ReadData::default() };
         let upto = upto.min(end);
         let is_over = from >= upto || (max_bytes == 0 && !at_least_one);
-        Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
+        Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over, transfer: Transfer::Copy })
     }
 
     /// Reads from the tail cache. Returns false if `from` is not in it. Data of sealed segments is always read from the
@@ -202,11 +254,10 @@ impl Log {
             return Ok(false);
         }
         let file = segment.borrowed_reader(storage)?;
-        let Some(FoundBatch { mut position, header, offset_is_confirmed }) =
-            find_first(storage, segment, &file, from, end)?
-        else {
+        let Some((from, first)) = find_first_to_copy(storage, segment, &file, from..end, reading)? else {
             return Ok(false);
         };
+        let FoundBatch { mut position, header, offset_is_confirmed } = first;
         // Stop at `upto`, unless the batch ends beyond its segment. That is corruption, which is reported below.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
@@ -214,8 +265,8 @@ impl Log {
         let mut wanted = reading.remaining_bytes;
         if reading.data.is_empty() && reading.at_least_one {
             wanted = wanted.max(header.size_in_bytes());
-        } else if reading.data.is_empty() && header.size_in_bytes() > wanted {
-            reading.data.oversized_bytes = Some(header.size_in_bytes());
+        } else if header.size_in_bytes() > wanted {
+            reading.data.oversized_bytes = reading.data.is_empty().then_some(header.size_in_bytes());
             // Return early only if the header is plausible. Otherwise the checks below look for corruption.
             if offset_is_confirmed && header.size_in_bytes() as u64 <= segment.size - position {
                 return Ok(true);
@@ -245,6 +296,7 @@ impl Log {
             // Copy a small result: a slice would keep the whole block alive, but memory limits count only the slice.
             let is_small_part = taken < block.len() / 2;
             reading.push(if is_small_part { Bytes::copy_from_slice(&block[..taken]) } else { block.slice(..taken) });
+            reading.mark_verified(segment, &file, position, &block.slice(..taken));
             position += taken as u64;
             if taken > 0 {
                 segment.move_cursor(from, reading.data.next_offset, position);
@@ -260,6 +312,26 @@ impl Log {
         }
         Ok(false)
     }
+}
+
+/// Pins the first batches in `offsets` if possible. Returns the offset and the batch at which the read continues.
+fn find_first_to_copy(
+    storage: &LogStorage,
+    segment: &Segment,
+    file: &dyn File,
+    offsets: Range<Offset>,
+    reading: &mut ReadState,
+) -> Result<Option<(Offset, FoundBatch)>, ReadError> {
+    let Some(first) = find_first(storage, segment, file, offsets.start, offsets.end)? else { return Ok(None) };
+    let position = if first.offset_is_confirmed { reading.pin(segment, file, first.position) } else { first.position };
+    if position == first.position {
+        return Ok(Some((offsets.start, first)));
+    }
+    if position == segment.size {
+        return Ok(None);
+    }
+    let from = reading.data.next_offset;
+    Ok(find_first(storage, segment, file, from, offsets.end)?.map(|next| (from, next)))
 }
 
 /// Returns the first batch at or after `from` in a segment that ends at `end`. Checks that a gap before it is not the

@@ -3,6 +3,7 @@ mod deferring;
 mod finding;
 mod loading;
 mod pending;
+mod pinning;
 mod rebuilding;
 mod scrubbing;
 
@@ -16,6 +17,7 @@ pub(crate) use scrubbing::ScrubbedFiles;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use raftsman_records::{BatchHeader, NO_TIMESTAMP, crc32c};
@@ -53,6 +55,8 @@ pub(crate) struct Segment {
     /// Whether writes should stay in the page cache.
     pub(crate) caches_writes: bool,
     cursors: ReadCursors,
+    /// The position up to which pipes or sockets may reference the file's pages.
+    pinned_end: AtomicU64,
     offset_index: SparseIndex<OffsetEntry>,
     time_index: SparseIndex<TimeEntry>,
     pub(crate) transactions: TransactionIndex,
@@ -91,6 +95,7 @@ impl Segment {
             file: SegmentFile::default(),
             caches_writes: false,
             cursors: ReadCursors::default(),
+            pinned_end: AtomicU64::new(0),
             offset_index: SparseIndex::empty(),
             time_index: SparseIndex::empty(),
             transactions: TransactionIndex::default(),
@@ -321,6 +326,7 @@ impl Segment {
         index_interval_bytes: u64,
     ) -> Result<(), StorageError> {
         self.cursors = ReadCursors::default();
+        self.protect_pinned(storage, position)?;
         self.truncate_file(storage, position)?;
         self.forget_from(storage, position, offset, index_interval_bytes).map_err(StorageError::into_permanent)
     }

@@ -3,8 +3,8 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use bytes::{Buf, Bytes};
-use raftsman_protocol::Frame;
+use bytes::Buf;
+use raftsman_protocol::{Frame, FramePart};
 use tokio::io::AsyncWrite;
 
 use crate::Reservation;
@@ -15,7 +15,7 @@ const MAX_SLICES: usize = 64;
 
 /// The responses being sent, in order. Their chunks are written with vectored I/O, without copying.
 pub(crate) struct Output {
-    chunks: VecDeque<Bytes>,
+    chunks: VecDeque<FramePart>,
     length: usize,
     /// Whether TLS may still hold bytes that were written.
     needs_flush: bool,
@@ -59,7 +59,7 @@ impl Output {
 
     pub(crate) fn push(&mut self, frame: Frame) {
         self.length += frame.len();
-        self.chunks.extend(frame.into_chunks().into_iter().filter(|chunk| !chunk.is_empty()));
+        self.chunks.extend(frame.into_parts().into_iter().filter(|part| part.length() > 0));
         self.memory.resize(self.length + self.written_of_first);
     }
 
@@ -73,11 +73,7 @@ impl Output {
     }
 
     /// Writes as much as the socket accepts, and flushes after the last byte. Returns `Pending` if nothing progressed.
-    pub(crate) fn poll_write<S: AsyncWrite + Unpin>(
-        &mut self,
-        socket: &mut S,
-        cx: &mut Context<'_>,
-    ) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_write(&mut self, socket: &mut Stream, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let had_bytes = self.length > 0;
         if had_bytes {
             ready!(self.poll_write_chunks(socket, cx))?;
@@ -88,17 +84,22 @@ impl Output {
         if self.needs_flush && !had_bytes { Poll::Pending } else { Poll::Ready(Ok(())) }
     }
 
-    fn poll_write_chunks<S: AsyncWrite + Unpin>(
-        &mut self,
-        socket: &mut S,
-        cx: &mut Context<'_>,
-    ) -> Poll<io::Result<()>> {
-        let mut slices = [IoSlice::new(&[]); MAX_SLICES];
-        let count = self.chunks.len().min(MAX_SLICES);
-        for (slice, chunk) in slices.iter_mut().zip(&self.chunks) {
-            *slice = IoSlice::new(chunk);
-        }
-        let written = ready!(Pin::new(socket).poll_write_vectored(cx, &slices[..count]))?;
+    fn poll_write_chunks(&mut self, socket: &mut Stream, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let written = if let Some(FramePart::Pinned(pinned)) = self.chunks.front() {
+            let sent = ready!(socket.poll_write_with(cx, |socket| pinned.pages.send(socket, pinned.length)))?;
+            self.memory.budget.zero_copy_bytes.add(sent as u64);
+            sent
+        } else {
+            let mut slices = [IoSlice::new(&[]); MAX_SLICES];
+            let mut count = 0;
+            while count < MAX_SLICES
+                && let Some(FramePart::Memory(chunk)) = self.chunks.get(count)
+            {
+                slices[count] = IoSlice::new(chunk);
+                count += 1;
+            }
+            ready!(Pin::new(socket).poll_write_vectored(cx, &slices[..count]))?
+        };
         if written == 0 {
             return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
         }
@@ -110,12 +111,15 @@ impl Output {
         self.unacknowledged = None;
         self.length -= written;
         while let Some(front) = self.chunks.front_mut() {
-            if written < front.len() {
-                front.advance(written);
+            if written < front.length() {
+                match front {
+                    FramePart::Memory(bytes) => bytes.advance(written),
+                    FramePart::Pinned(pinned) => pinned.length -= written,
+                }
                 self.written_of_first += written;
                 break;
             }
-            written -= front.len();
+            written -= front.length();
             self.chunks.pop_front();
             self.written_of_first = 0;
         }

@@ -5,13 +5,14 @@ mod open_sockets;
 mod socket;
 
 use std::io;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf, Bytes};
 use raftsman_tls::{ClientTls, ServerTls};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 
@@ -100,6 +101,24 @@ impl Stream {
 
     pub(crate) fn unacknowledged_bytes(&mut self) -> Option<i32> {
         crate::platform::unacknowledged_bytes(&self.socket().tcp)
+    }
+
+    /// Lets `write` write directly to the socket of a stream without TLS, once the socket is writable.
+    pub(crate) fn poll_write_with(
+        &mut self,
+        cx: &mut Context<'_>,
+        write: impl Fn(BorrowedFd<'_>) -> io::Result<usize>,
+    ) -> Poll<io::Result<usize>> {
+        let Transport::Plain(Socket { tcp, .. }) = &self.transport else {
+            return Poll::Ready(Err(io::Error::other("a zero-copy response cannot be sent with TLS")));
+        };
+        loop {
+            ready!(tcp.poll_write_ready(cx))?;
+            match tcp.try_io(Interest::WRITABLE, || write(tcp.as_fd())) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                written => return Poll::Ready(written),
+            }
+        }
     }
 
     /// Splits a dialled stream, so that two tasks can use it.

@@ -75,8 +75,9 @@ fn big_bytes_go_out_by_reference_in_their_place() {
     w.i8(2);
     let frame = w.finish();
     assert_eq!(frame.len(), 4 + 2 + 4 + 5000 + 2 + 5002 + 1);
-    assert_eq!(frame.chunks().len(), 5);
-    assert_eq!(frame.chunks()[1].as_ptr(), big.as_ptr());
+    let chunks = Vec::from_iter(frame.clone().into_chunks());
+    assert_eq!(chunks.len(), 5);
+    assert_eq!(chunks[1].as_ptr(), big.as_ptr());
     let whole = frame.clone().into_contiguous();
     assert_eq!(whole[..4], i32::try_from(frame.len() - 4).unwrap().to_be_bytes());
     assert_eq!(whole.len(), frame.len());

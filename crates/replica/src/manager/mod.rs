@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
+use raftsman_log::Transfer;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, WallTime};
 use tokio::sync::watch;
@@ -287,8 +288,21 @@ impl ReplicaManager {
     /// # Errors
     /// Returns a [`FetchError`] if this broker has no usable replica or the replica cannot serve the read.
     pub async fn await_fetch(&self, at: TopicIdPartition, read: FetchRead) -> Result<Fetched, FetchError> {
+        self.await_transfer(at, read, Transfer::Copy).await
+    }
+
+    /// Like [`await_fetch`](ReplicaManager::await_fetch), with a choice of how the batches are returned.
+    ///
+    /// # Errors
+    /// As for `await_fetch`.
+    pub async fn await_transfer(
+        &self,
+        at: TopicIdPartition,
+        read: FetchRead,
+        transfer: Transfer,
+    ) -> Result<Fetched, FetchError> {
         let partition = self.replica(at)?;
-        let fetched = match partition.fetch_without_waiting(read) {
+        let fetched = match partition.fetch_without_waiting(read, transfer) {
             Ok(Ok(fetched)) => return Ok(fetched),
             Ok(Err(cold)) => {
                 let partition = partition.clone();

@@ -1,7 +1,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use raftsman_log::{AbortedTransaction, ColdRead, Log, ReadData, ReadError};
+use raftsman_log::{AbortedTransaction, ColdRead, Log, ReadData, ReadError, Transfer};
 use raftsman_metadata::RemoteLog;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
@@ -26,6 +26,7 @@ enum Source {
 
 impl Fetched {
     fn with(mut self, data: ReadData, aborted: AbortedTransactions) -> Fetched {
+        self.pinned = data.pinned;
         self.chunks = data.chunks;
         self.next_offset = data.next_offset;
         self.aborted = aborted;
@@ -40,8 +41,9 @@ fn read_without_waiting(
     log: &Log,
     read: FetchRead,
     range: Range<Offset>,
+    transfer: Transfer,
 ) -> Result<Result<(ReadData, AbortedTransactions), ColdRead>, ReadError> {
-    let data = match log.read_without_waiting(range.start, read.max_bytes, range.end, read.at_least_one)? {
+    let data = match log.read_for_transfer(range.start, read.max_bytes, range.end, read.at_least_one, transfer)? {
         Ok(data) => data,
         Err(cold) => return Ok(Err(cold)),
     };
@@ -75,14 +77,18 @@ impl Partition {
 
     /// Like [`fetch`](Partition::fetch), but never waits for the disk. If data is not in memory,
     /// returns the [`ColdRead`] that loads it.
-    pub fn fetch_without_waiting(self: &Arc<Self>, read: FetchRead) -> Result<Result<Fetched, ColdRead>, FetchError> {
+    pub fn fetch_without_waiting(
+        self: &Arc<Self>,
+        read: FetchRead,
+        transfer: Transfer,
+    ) -> Result<Result<Fetched, ColdRead>, FetchError> {
         let state = self.state.lock();
         let (fetched, source) = self.check_fetch(&state, &read)?;
         let Source::Local(range) = source else {
             drop(state);
             return self.fetch_elsewhere(source, read, fetched).map(Ok);
         };
-        let outcome = read_without_waiting(&state.log, read, range);
+        let outcome = read_without_waiting(&state.log, read, range, transfer);
         drop(state);
         match outcome {
             Ok(outcome) => Ok(outcome.map(|(data, aborted)| fetched.with(data, aborted))),
@@ -109,7 +115,7 @@ impl Partition {
             if !cold.load() {
                 break;
             }
-            match self.fetch_without_waiting(read)? {
+            match self.fetch_without_waiting(read, Transfer::Copy)? {
                 Ok(fetched) => return Ok(fetched),
                 Err(next) => cold = next,
             }

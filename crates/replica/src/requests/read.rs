@@ -1,6 +1,6 @@
 use bytes::Bytes;
 use raftsman_log::AbortedTransaction;
-use raftsman_records::Chunks;
+use raftsman_records::{Chunks, PinnedBytes};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 /// Which records a consumer may read (KIP-98).
@@ -53,6 +53,8 @@ pub struct FetchRead {
 /// The result of a fetch. It has whole batches, and the first may start below the requested offset.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fetched {
+    /// The batches before `chunks`, all of which have records. Empty unless the read allows zero-copy.
+    pub pinned: Vec<PinnedBytes>,
     /// The encoded record batches, in offset order.
     pub chunks: Chunks,
     /// The offset after the last batch; the requested offset if there is none.
@@ -86,9 +88,13 @@ impl Fetched {
         }
     }
 
-    /// The size of all chunks in bytes.
+    pub fn is_empty(&self) -> bool {
+        self.pinned.is_empty() && self.chunks.is_empty()
+    }
+
+    /// The size of all batches in bytes.
     pub fn bytes(&self) -> usize {
-        self.chunks.iter().map(Bytes::len).sum()
+        PinnedBytes::total_length(&self.pinned) + self.chunks.iter().map(Bytes::len).sum::<usize>()
     }
 }
 

@@ -6,7 +6,8 @@ use std::os::unix::fs::FileTypeExt;
 use rustix::fs::{FallocateFlags, FlockOperation, OFlags};
 use rustix::io::{Errno, ReadWriteFlags};
 
-use super::{Platform, VolumeSync, whole_file};
+use super::linux_page_cache::LinuxPageCache;
+use super::{PageCache, Platform, VolumeSync, whole_file};
 
 /// `RWF_DONTCACHE`, since Linux 6.14. Most system headers do not have it yet.
 const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
@@ -55,6 +56,10 @@ impl Platform for Linux {
         let is_device = |null: &File| null.metadata().is_ok_and(|found| found.file_type().is_char_device());
         let null = OpenOptions::new().write(true).open("/dev/null").ok().filter(is_device);
         null.and_then(|null| rustix::fs::sendfile(null, file, Some(&mut offset), length).ok()).unwrap_or(0)
+    }
+
+    fn page_cache(&self) -> io::Result<Box<dyn PageCache>> {
+        Ok(Box::new(LinuxPageCache::new()?))
     }
 
     fn preallocate(&self, file: &File, length: u64) -> io::Result<()> {

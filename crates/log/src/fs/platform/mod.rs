@@ -2,11 +2,15 @@
 
 #[cfg(target_os = "linux")]
 pub(super) mod linux;
+#[cfg(target_os = "linux")]
+mod linux_page_cache;
 
 use std::fmt::Debug;
 use std::fs::File;
 use std::io::{self, ErrorKind, IoSlice};
+use std::ops::Range;
 
+use raftsman_records::PinnedPages;
 use rustix::io::Errno;
 
 #[cfg(target_os = "linux")]
@@ -43,6 +47,11 @@ pub(super) trait Platform: Debug + Sync {
         0
     }
 
+    /// Prepares zero-copy reads. After an error, all reads copy.
+    fn page_cache(&self) -> io::Result<Box<dyn PageCache>> {
+        Err(io::Error::new(ErrorKind::Unsupported, "they need Linux"))
+    }
+
     /// Reserves disk space without changing the file's length, if the file system supports that.
     fn preallocate(&self, _file: &File, _length: u64) -> io::Result<()> {
         Ok(())
@@ -59,6 +68,46 @@ pub(super) trait Platform: Debug + Sync {
     fn lock_records(&self, _file: &File) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// The calls that zero-copy reads need.
+pub(super) trait PageCache: Debug + Send + Sync {
+    fn page_bytes(&self) -> u64;
+
+    /// The total capacity of the pipes that this process should use.
+    fn pipe_allowance_bytes(&self) -> usize;
+
+    /// Checks that the other methods are reliable for this file.
+    fn check_support(&self, file: &File) -> io::Result<()>;
+
+    /// Subscribes to the events of a file's other handles. Returns the ID that the events have.
+    fn watch(&self, file: &File) -> io::Result<i32>;
+
+    fn unwatch(&self, id: i32) -> io::Result<()>;
+
+    /// Visits the events since the last call. Consecutive equal events may be merged. An error means that some are lost.
+    fn take_events(&self, visit: &mut dyn FnMut(i32, FileEvent)) -> io::Result<()>;
+
+    /// How many blocks the calling thread has requested from disks, including readahead.
+    fn blocks_read(&self) -> Option<u64>;
+
+    /// The readahead size of the file's device, if it is known.
+    fn readahead_bytes(&self, file: &File) -> Option<u64>;
+
+    /// Whether the whole range is in the page cache.
+    fn is_resident(&self, file: &File, range: Range<u64>) -> io::Result<bool>;
+
+    /// Puts references to the pages of a range into a new pipe of `capacity` bytes.
+    fn pin(&self, file: &File, range: Range<u64>, capacity: usize) -> io::Result<Box<dyn PinnedPages>>;
+
+    /// See [`super::File::detach_page`].
+    fn detach_page(&self, file: &File, position: u64) -> io::Result<()>;
+}
+
+#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux reports events"))]
+pub(super) enum FileEvent {
+    Opened,
+    Closed,
 }
 
 #[derive(Debug)]

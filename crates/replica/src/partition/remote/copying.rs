@@ -372,7 +372,7 @@ fn read_piece(
             isolation: Isolation::ReadCommitted,
             allows_follower: false,
         };
-        let fetched = partition.fetch_without_waiting(read);
+        let fetched = partition.fetch_without_waiting(read, raftsman_log::Transfer::Copy);
         let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
             Ok(fetched) if !fetched.is_pending => fetched,
             // The records before a corrupt batch can be copied.

@@ -53,6 +53,8 @@ settings! {
         "Number of completed Produce requests between purges of the purgatory."
     FETCH_MAX_BYTES: i32 = "fetch.max.bytes", int(1024), "57671680", AtStart, Live;
         "Maximum record bytes in a Fetch response. A single larger batch is still returned."
+    FETCH_ZERO_COPY_ENABLE: bool = "fetch.zero.copy.enable", BOOLEAN, "true", AtStart, Live WhereSet;
+        "Whether Fetch responses without TLS send recently written or verified batches directly from the page cache."
     MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS: i32 = "max.incremental.fetch.session.cache.slots",
         int(0), "1000", AtStart, Live;
         "Maximum incremental fetch sessions. Clients without a session send full Fetch requests, which cost more."

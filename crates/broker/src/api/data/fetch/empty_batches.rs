@@ -3,9 +3,13 @@
 //! response that has only empty batches.
 
 use bytes::Bytes;
+use raftsman_log::Transfer;
 use raftsman_records::{BatchHeader, Chunks};
-use raftsman_replica::{FetchError, FetchRead, Fetched, ReplicaManager};
+use raftsman_replica::{FetchError, FetchRead, Fetched};
 use raftsman_types::TopicIdPartition;
+
+use crate::api::Context;
+use crate::api::data::delays::{DueReader, find_batch};
 
 /// The maximum number of reads per partition that are spent on skipping empty batches.
 const MAX_READS: usize = 256;
@@ -13,16 +17,18 @@ const MAX_READS: usize = 256;
 /// Reads batches that have records. If only empty ones are left to read, returns the last of them,
 /// so that the consumer's position reaches the end.
 pub(super) async fn fetch_records(
-    replicas: &ReplicaManager,
+    ctx: &Context,
+    delays: &DueReader,
     at: TopicIdPartition,
     mut read: FetchRead,
+    transfer: Transfer,
 ) -> Result<Fetched, FetchError> {
     let mut reads = 0;
     loop {
-        let mut fetched = replicas.await_fetch(at, read).await?;
+        let mut fetched = delays.fetch(ctx, at, read, transfer).await?;
         reads += 1;
         let last_empty = remove_empty(&mut fetched.chunks);
-        let Some(last_empty) = last_empty.filter(|_| fetched.chunks.is_empty()) else { return Ok(fetched) };
+        let Some(last_empty) = last_empty.filter(|_| fetched.is_empty()) else { return Ok(fetched) };
         if fetched.next_offset >= fetched.end_for(read.isolation) || reads == MAX_READS {
             fetched.chunks.push(last_empty);
             return Ok(fetched);
@@ -31,15 +37,15 @@ pub(super) async fn fetch_records(
     }
 }
 
-/// Appends the result of a later [`fetch_records`] to `chunks`. An empty batch is kept only if there is no other batch.
-pub(super) fn append_records(chunks: &mut Chunks, more: Chunks) {
+/// Appends the result of a later [`fetch_records`] to `earlier`. An empty batch is kept only if there is no other.
+pub(super) fn append_records(earlier: &mut Fetched, more: Chunks) {
     let has_records = |chunks: &Chunks| {
         chunks.first().is_some_and(|chunk| BatchHeader::parse(chunk).is_ok_and(|header| header.record_count > 0))
     };
-    if !has_records(chunks) && !more.is_empty() {
-        *chunks = more;
+    if earlier.pinned.is_empty() && !has_records(&earlier.chunks) && !more.is_empty() {
+        earlier.chunks = more;
     } else if has_records(&more) {
-        chunks.extend(more);
+        earlier.chunks.extend(more);
     }
 }
 
@@ -58,14 +64,7 @@ fn remove_empty(chunks: &mut Chunks) -> Option<Bytes> {
     last_empty
 }
 
-/// Position and size of the first empty batch. A chunk has only whole batches.
+/// Position and size of the first empty batch.
 fn first_empty(chunk: &[u8]) -> Option<(usize, usize)> {
-    let mut position = 0;
-    loop {
-        let header = BatchHeader::parse(chunk.get(position..)?).ok()?;
-        if header.record_count == 0 {
-            return Some((position, header.size_in_bytes()));
-        }
-        position += header.size_in_bytes();
-    }
+    find_batch(chunk, |header| header.record_count == 0).map(|(position, header)| (position, header.size_in_bytes()))
 }

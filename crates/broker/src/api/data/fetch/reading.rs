@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftsman_log::Transfer;
 use raftsman_net::Reservation;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest};
 use raftsman_replica::{FetchRead, Fetched, Isolation};
@@ -11,6 +12,7 @@ use super::empty_batches::{append_records, fetch_records};
 use super::nearest::{is_in_sync, nearest};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
+use crate::api::data::delays::DueReader;
 use crate::api::data::down_conversion;
 use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
@@ -41,6 +43,9 @@ pub(super) struct FetchParameters<'a> {
     deadline: Instant,
     /// Whether this is an incremental fetch (KIP-227), whose response may omit partitions.
     is_incremental: bool,
+    ignores_delay: bool,
+    /// Whether the records reach the socket as they are stored, without encryption or down-conversion.
+    allows_zero_copy: bool,
 }
 
 impl<'a> FetchParameters<'a> {
@@ -53,6 +58,7 @@ impl<'a> FetchParameters<'a> {
         space: usize,
     ) -> FetchParameters<'a> {
         let max_bytes = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(space);
+        let is_plaintext = ctx.state.config.listener(&ctx.peer.listener).is_some_and(|it| it.security.tls.is_none());
         FetchParameters {
             version,
             rack,
@@ -61,6 +67,8 @@ impl<'a> FetchParameters<'a> {
             bytes_min: (request.min_bytes.max(0) as usize).min(max_bytes),
             deadline: Instant::now() + Duration::from_millis(request.max_wait_ms.max(0) as u64),
             is_incremental: request.session_epoch > 0,
+            ignores_delay: request.ignores_delay,
+            allows_zero_copy: is_plaintext && down_conversion::format_of(version).is_none(),
         }
     }
 }
@@ -86,7 +94,7 @@ struct Pass {
     /// Whether to respond immediately, because a partition has an error, a diverging epoch or a preferred read replica.
     is_urgent: bool,
     has_remote_records: bool,
-    /// Whether records are still being loaded from object storage.
+    /// Whether records are still being loaded from object storage, or are delayed.
     is_pending: bool,
     /// Whether records were left out because the response budget had no space for them.
     lacks_memory: bool,
@@ -103,8 +111,15 @@ pub(super) async fn read(
 ) -> PartitionReads {
     // Without a session, the first pass does not subscribe to partition changes, because subscribing has a cost and
     // most requests never wait.
-    let mut reader =
-        Reader { ctx, params, watches: is_kept, memory, responses: PartitionReads::new(), pass: Pass::default() };
+    let mut reader = Reader {
+        ctx,
+        params,
+        delays: DueReader::new(params.ignores_delay),
+        watches: is_kept,
+        memory,
+        responses: PartitionReads::new(),
+        pass: Pass::default(),
+    };
     loop {
         for number in session.waiter.take_changed() {
             session.partitions.make_due(number);
@@ -131,7 +146,7 @@ pub(super) async fn read(
         }
         // If this wait reaches the deadline, the loop reads once more and then responds.
         let until = if pass.bytes > 0 { params.deadline.min(now + MEMORY_CHECK) } else { params.deadline };
-        let _ = tokio::time::timeout_at(until, session.waiter.woken()).await;
+        let _ = tokio::time::timeout_at(reader.delays.take_wakeup(ctx, until), session.waiter.woken()).await;
     }
 }
 
@@ -140,6 +155,7 @@ pub(super) async fn read(
 struct Reader<'a> {
     ctx: &'a Context,
     params: FetchParameters<'a>,
+    delays: DueReader,
     watches: bool,
     memory: &'a mut Reservation,
     responses: PartitionReads,
@@ -206,7 +222,7 @@ impl Reader<'_> {
         let nearest = at.ok().and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
         let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at.ok());
         let was_full = is_continued && earlier.as_ref().is_some_and(|earlier| earlier.is_full);
-        let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.chunks.is_empty());
+        let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.is_empty());
         self.pass.bytes -= earlier.as_ref().map_or(0, Fetched::bytes);
         let mut earlier = earlier.filter(|_| is_continued);
         let mut response = PartitionRead { at: at.ok(), result: Ok(Fetched::default()), nearest, is_full: was_full };
@@ -247,6 +263,8 @@ impl Reader<'_> {
         let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
+        // Pinned batches have to be the first of their partition.
+        let transfer = if params.allows_zero_copy && earlier.is_none() { Transfer::ZeroCopy } else { Transfer::Copy };
         let read = FetchRead {
             fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),
             current_leader_epoch: epoch(partition.current_leader_epoch),
@@ -256,11 +274,13 @@ impl Reader<'_> {
             isolation: params.isolation,
             allows_follower: params.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
         };
-        let fetched = read_reserved(self.memory, read, |read| fetch_records(&ctx.state.replicas, at, read)).await;
+        let fetched =
+            read_reserved(self.memory, read, |read| fetch_records(ctx, &self.delays, at, read, transfer)).await;
         let (mut fetched, fits) = fetched.map_err(|error| error_for_version(params.version, error.error_code()))?;
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
         if !fits {
+            fetched.pinned.clear();
             fetched.chunks = Default::default();
             fetched.next_offset = read.fetch_offset;
             fetched.aborted.iter_mut().for_each(Vec::clear);
@@ -269,7 +289,7 @@ impl Reader<'_> {
             && !fetched.is_pending
             && fetched.next_offset < fetched.end_for(params.isolation);
         // If an `at_least_one` read returns nothing, the cause is a gap in the log rather than a size limit.
-        let is_limited = has_more && !(fits && read.at_least_one && fetched.chunks.is_empty());
+        let is_limited = has_more && !(fits && read.at_least_one && fetched.is_empty());
         let lacks_memory = !fits || allowed < wanted || (needs_one && allowed == 0);
         self.pass.lacks_memory |= is_limited && lacks_memory;
         response.is_full |= is_limited && may_read && !lacks_memory;
@@ -284,7 +304,8 @@ fn limit_of(partition: &FetchPartition) -> usize {
 
 /// Puts the records of an earlier read before those of the read that continued it.
 fn prepend(mut earlier: Fetched, more: &mut Fetched) {
-    append_records(&mut earlier.chunks, std::mem::take(&mut more.chunks));
+    append_records(&mut earlier, std::mem::take(&mut more.chunks));
+    more.pinned = earlier.pinned;
     more.chunks = earlier.chunks;
     if let (Some(mut known), Some(aborted)) = (earlier.aborted, &mut more.aborted) {
         // Remove duplicates: an aborted transaction that spans both reads is reported by each of them.

@@ -108,7 +108,7 @@ fn partition_data(partition_index: i32, response: PartitionRead, hints: &mut Lea
             }),
             aborted_transactions: fetched.aborted.map(|aborted| aborted.into_iter().map(aborted_transaction).collect()),
             preferred_read_replica: response.nearest.map_or(-1, |nearest| nearest.0),
-            records: Some(Records::from(fetched.chunks)),
+            records: Some(Records::with_pinned(fetched.pinned, fetched.chunks)),
             ..Default::default()
         },
         Err(error) => {

@@ -1,0 +1,177 @@
+use std::io;
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+
+use bytes::Bytes;
+use raftsman_types::Offset;
+
+use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy, lock};
+use crate::fs::File;
+use crate::fs::real::RealFile;
+
+/// A file is watched from its first write or verified read of this size on, so that quiet logs cost nothing.
+const MIN_WATCHED_BYTES: usize = 8 << 10;
+/// The largest page or file system block. A disk read starts at most this far before the requested position.
+const MAX_BLOCK_BYTES: u64 = 64 << 10;
+/// How far readahead reaches beyond a read, in windows of the device's readahead size or the read's length, whichever is
+/// larger. Linux skips up to one cached window, loads one, and may round up to a folio.
+const MAX_READAHEAD_WINDOWS: u64 = 3;
+
+/// A segment file that knows which of its cached batches are verified.
+#[derive(Debug)]
+pub struct ZeroCopyFile {
+    inner: RealFile,
+    shared: Arc<ZeroCopy>,
+    /// `None` if the file cannot be watched.
+    watch: OnceLock<Option<Watch>>,
+    /// Reads and writes share this lock, and pinning is skipped unless it is free. A running read may be loading
+    /// unverified pages. A running write may hang while it holds an inode lock that pinning needs.
+    access: RwLock<()>,
+}
+
+impl ZeroCopyFile {
+    pub(in crate::fs) fn new(inner: RealFile, shared: Arc<ZeroCopy>) -> ZeroCopyFile {
+        ZeroCopyFile { inner, shared, watch: OnceLock::new(), access: RwLock::default() }
+    }
+
+    /// Records that the file has these valid batches at `position`.
+    pub(crate) fn mark_verified(&self, mut position: u64, pieces: &[Bytes]) {
+        if pieces.iter().map(Bytes::len).sum::<usize>() >= MIN_WATCHED_BYTES {
+            self.watch.get_or_init(|| {
+                let watch = self.shared.tracker(self.inner.platform)?.watch(&self.inner.file);
+                watch.inspect_err(|error| tracing::debug!("a segment file gets no zero-copy reads: {error}")).ok()
+            });
+        }
+        let Some(watch) = self.watch() else { return };
+        let now = watch.tracker.now();
+        let mut state = lock(&watch.state);
+        for piece in pieces {
+            state.spans.add(position, piece, now);
+            position += piece.len() as u64;
+        }
+    }
+
+    /// Whether the file has enough verified batches to be worth keeping open.
+    pub(crate) fn has_verified_batches(&self) -> bool {
+        self.watch().is_some_and(|watch| {
+            watch.tracker.refresh();
+            lock(&watch.state).spans.has_at_least(MIN_PINNED_BYTES)
+        })
+    }
+
+    /// Pins verified batches from the start of `range` on that end within `range` and `upto`. After `None`, the caller
+    /// reads the batches as usual, which also reports any problem of the file.
+    pub(crate) fn pin(&self, range: Range<u64>, upto: Offset) -> Option<PinnedBatches> {
+        let watch = self.watch()?;
+        let _access = self.access.try_write().ok()?;
+        let verified_end = || {
+            let state = lock(&watch.state);
+            state.spans.end_within(range.clone(), upto).filter(|_| state.other_handles == 0)
+        };
+        watch.tracker.refresh();
+        let (end, next_offset) = verified_end().filter(|(end, _)| end - range.start >= MIN_PINNED_BYTES as u64)?;
+        let length = (end - range.start) as usize;
+        let pinned =
+            self.detect_disk_reads(range.start, length, || watch.tracker.pin(&self.inner.file, range.start..end));
+        let parts =
+            pinned.inspect_err(|error| tracing::debug!("copying batches that cannot be pinned: {error}")).ok()??;
+        // Check again, because a page may have been evicted and loaded just before it was pinned.
+        watch.tracker.refresh();
+        (verified_end()?.0 >= end).then_some(PinnedBatches { parts, next_offset })
+    }
+
+    fn watch(&self) -> Option<&Watch> {
+        self.watch.get()?.as_ref()
+    }
+
+    fn access_at<T>(&self, position: u64, length: usize, call: impl FnOnce() -> T) -> T {
+        let _access = self.access.read().unwrap_or_else(PoisonError::into_inner);
+        self.detect_disk_reads(position, length, call)
+    }
+
+    /// Runs a call that reads `length` bytes. If it uses the disk, forgets all batches that it may have loaded.
+    fn detect_disk_reads<T>(&self, position: u64, length: usize, call: impl FnOnce() -> T) -> T {
+        let Some(watch) = self.watch() else { return call() };
+        let before = watch.tracker.cache.blocks_read();
+        let outcome = call();
+        if before.is_none() || watch.tracker.cache.blocks_read() != before {
+            let window = watch.readahead_bytes.max(length as u64).max(MAX_BLOCK_BYTES);
+            let end = window.saturating_mul(MAX_READAHEAD_WINDOWS).saturating_add(position + length as u64);
+            self.forget(position..end);
+        }
+        outcome
+    }
+
+    fn forget(&self, range: Range<u64>) {
+        if let Some(watch) = self.watch() {
+            lock(&watch.state).spans.remove(range.start - range.start % MAX_BLOCK_BYTES..range.end);
+        }
+    }
+}
+
+impl File for ZeroCopyFile {
+    fn zero_copy(&self) -> Option<&ZeroCopyFile> {
+        Some(self)
+    }
+
+    fn detach_page(&self, position: u64) -> io::Result<()> {
+        let Some(tracker) = self.shared.tracker(self.inner.platform) else { return Ok(()) };
+        self.access_at(position, 0, || tracker.cache.detach_page(&self.inner.file, position))
+    }
+
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.access_at(offset, buffer.len(), || self.inner.read_at(buffer, offset))
+    }
+
+    fn read_at_without_waiting(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.access_at(offset, buffer.len(), || self.inner.read_at_without_waiting(buffer, offset))
+    }
+
+    fn load(&self, offset: u64, length: usize) -> io::Result<()> {
+        self.access_at(offset, length, || self.inner.load(offset, length))
+    }
+
+    fn bypass_cache(&self) {
+        self.inner.bypass_cache();
+    }
+
+    fn cache_writes(&self, caches: bool) {
+        self.inner.cache_writes(caches);
+    }
+
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.forget(offset..u64::MAX);
+        self.access_at(offset, 0, || self.inner.write_all_at(bytes, offset))
+    }
+
+    /// Only a leader's appends are cached writes, and each of their pieces consists of validated batches.
+    fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
+        self.access_at(offset, 0, || self.inner.write_pieces_at(pieces, offset))?;
+        if self.inner.caches_writes.load(Ordering::Relaxed) {
+            self.mark_verified(offset, pieces);
+        }
+        Ok(())
+    }
+
+    fn set_length(&self, length: u64) -> io::Result<()> {
+        self.forget(length..u64::MAX);
+        self.access_at(length, 0, || self.inner.set_length(length))
+    }
+
+    fn preallocate(&self, length: u64) -> io::Result<()> {
+        self.inner.preallocate(length)
+    }
+
+    fn length(&self) -> io::Result<u64> {
+        self.inner.length()
+    }
+
+    fn begin_write_back(&self) {
+        self.inner.begin_write_back();
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.inner.sync_data()
+    }
+}

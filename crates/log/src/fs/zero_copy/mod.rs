@@ -1,0 +1,213 @@
+//! Zero-copy reads of batches that this process has recently written or verified.
+//!
+//! A read *pins* pages of the page cache by splicing them into pipes, under the log's lock. The response then depends
+//! on neither the file nor the disk: eviction, deletion, compaction and repair leave pinned pages as they are. Only a
+//! truncation changes a page in place, so it first calls [`super::File::detach_page`].
+//!
+//! A page that was evicted and read again must be verified again, but the kernel does not tell where a cached page
+//! came from. So a file's batches stop counting as verified when:
+//! - a call on the log's own handle reads from the disk, and they are within reach of its readahead;
+//! - any other handle of the file is opened or closed, in any process;
+//! - they reach `MAX_AGE_SECONDS`, which covers a handle that was open before the file was watched.
+
+mod file;
+mod spans;
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::Range;
+use std::os::fd::BorrowedFd;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Instant;
+use std::{fs, io};
+
+use raftsman_records::{PinnedBytes, PinnedPages};
+use raftsman_types::Offset;
+
+pub use self::file::ZeroCopyFile;
+use self::spans::VerifiedSpans;
+use super::platform::{FileEvent, PageCache, Platform};
+use crate::tail_cache::CacheBudget;
+
+/// Below this size, a copy is cheaper than a pipe.
+pub(crate) const MIN_PINNED_BYTES: usize = 96 << 10;
+/// The largest pipe that an unprivileged process gets by default.
+const MAX_PIPE_BYTES: u64 = 1 << 20;
+/// The least that a pipe is charged to the budget, which thereby limits file descriptors too.
+const MIN_PIPE_BYTES: usize = 128 << 10;
+const MAX_AGE_SECONDS: u32 = 300;
+const EXPIRY_INTERVAL_SECONDS: u32 = 10;
+
+/// What the log directories of a broker share for zero-copy reads. Disabled by default.
+#[derive(Debug, Default)]
+pub struct ZeroCopy {
+    max_pipes: OnceLock<usize>,
+    /// Created by the first large write or read. `None` if the system lacks support.
+    tracker: OnceLock<Option<Arc<Tracker>>>,
+}
+
+impl ZeroCopy {
+    /// Enables zero-copy reads of the files that are opened from now on. Each pipe takes a file descriptor.
+    pub fn enable(&self, max_pipes: usize) {
+        self.max_pipes.get_or_init(|| max_pipes);
+    }
+
+    pub(super) fn is_enabled(&self) -> bool {
+        self.max_pipes.get().is_some()
+    }
+
+    fn tracker(&self, platform: &dyn Platform) -> Option<&Arc<Tracker>> {
+        let max_bytes = self.max_pipes.get()?.saturating_mul(MIN_PIPE_BYTES);
+        let create = || {
+            let cache = platform.page_cache();
+            let cache = cache.inspect_err(|error| tracing::info!("zero-copy reads are unavailable: {error}")).ok()?;
+            let budget = Arc::new(CacheBudget::new(max_bytes.min(cache.pipe_allowance_bytes())));
+            Some(Arc::new(Tracker { cache, budget, started: Instant::now(), watched: Mutex::default() }))
+        };
+        self.tracker.get_or_init(create).as_ref()
+    }
+}
+
+/// Whole batches in the page cache.
+pub(crate) struct PinnedBatches {
+    pub(crate) parts: Vec<PinnedBytes>,
+    pub(crate) next_offset: Offset,
+}
+
+/// Tracks the verified batches of all watched files.
+#[derive(Debug)]
+struct Tracker {
+    cache: Box<dyn PageCache>,
+    budget: Arc<CacheBudget>,
+    started: Instant,
+    /// Lock order: take this lock before that of a `FileState`.
+    watched: Mutex<WatchedFiles>,
+}
+
+#[derive(Debug, Default)]
+struct WatchedFiles {
+    by_id: BTreeMap<i32, Arc<Mutex<FileState>>>,
+    next_expiry: u32,
+}
+
+#[derive(Debug, Default)]
+struct FileState {
+    spans: VerifiedSpans,
+    other_handles: usize,
+}
+
+/// A file's registration with the tracker.
+#[derive(Debug)]
+struct Watch {
+    tracker: Arc<Tracker>,
+    id: i32,
+    /// The device's readahead size, or `u64::MAX` if it is unknown.
+    readahead_bytes: u64,
+    state: Arc<Mutex<FileState>>,
+}
+
+impl Tracker {
+    fn now(&self) -> u32 {
+        self.started.elapsed().as_secs() as u32
+    }
+
+    fn watch(self: &Arc<Self>, file: &fs::File) -> io::Result<Watch> {
+        self.cache.check_support(file)?;
+        let readahead_bytes = self.cache.readahead_bytes(file).unwrap_or(u64::MAX);
+        self.refresh();
+        let mut watched = lock(&self.watched);
+        let id = self.cache.watch(file)?;
+        // The handles of one file get the same ID.
+        let Entry::Vacant(entry) = watched.by_id.entry(id) else { return Err(io::ErrorKind::AlreadyExists.into()) };
+        Ok(Watch { tracker: Arc::clone(self), id, readahead_bytes, state: Arc::clone(entry.insert(Arc::default())) })
+    }
+
+    /// Removes the spans that have expired, and those of files that were accessed through other handles.
+    fn refresh(&self) {
+        let mut watched = lock(&self.watched);
+        let events = self.cache.take_events(&mut |id, event| {
+            let Some(mut state) = watched.by_id.get(&id).map(|state| lock(state)) else { return };
+            state.spans.clear();
+            state.other_handles = match event {
+                FileEvent::Opened => state.other_handles + 1,
+                FileEvent::Closed => state.other_handles.saturating_sub(1),
+            };
+        });
+        if let Err(error) = events {
+            tracing::debug!("file events were lost, so all cached batches will be verified again: {error}");
+            watched.by_id.values().for_each(|state| lock(state).spans.clear());
+        }
+        let now = self.now();
+        if now >= watched.next_expiry {
+            watched.next_expiry = now + EXPIRY_INTERVAL_SECONDS;
+            let oldest = watched.next_expiry.saturating_sub(MAX_AGE_SECONDS);
+            watched.by_id.values().for_each(|state| lock(state).spans.remove_older_than(oldest));
+        }
+    }
+
+    /// Pins a range. Returns `None` if the budget is exhausted or a page is not cached.
+    fn pin(&self, file: &fs::File, range: Range<u64>) -> io::Result<Option<Vec<PinnedBytes>>> {
+        let mut charged = Vec::new();
+        let mut start = range.start;
+        while start < range.end {
+            // A pipe's capacity is a number of pages, rounded up to a power of two.
+            let page_start = start - start % self.cache.page_bytes();
+            let end = range.end.min(page_start + MAX_PIPE_BYTES);
+            let bytes = ((end - page_start) as usize).next_power_of_two().max(MIN_PIPE_BYTES);
+            if !self.budget.try_charge(bytes) {
+                return Ok(None);
+            }
+            charged.push((start..end, Charge { budget: Arc::clone(&self.budget), bytes }));
+            start = end;
+        }
+        if !self.cache.is_resident(file, range)? {
+            return Ok(None);
+        }
+        let mut parts = Vec::new();
+        for (part, charge) in charged {
+            let length = (part.end - part.start) as usize;
+            let pipe = self.cache.pin(file, part, charge.bytes)?;
+            parts.push(PinnedBytes { pages: Arc::new(ChargedPipe { pipe, _charge: charge }), length });
+        }
+        Ok(Some(parts))
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        let mut watched = lock(&self.tracker.watched);
+        watched.by_id.remove(&self.id);
+        if let Err(error) = self.tracker.cache.unwatch(self.id) {
+            tracing::debug!("could not stop watching a segment file: {error}");
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Charge {
+    budget: Arc<CacheBudget>,
+    bytes: usize,
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.budget.release(self.bytes);
+    }
+}
+
+#[derive(Debug)]
+struct ChargedPipe {
+    pipe: Box<dyn PinnedPages>,
+    _charge: Charge,
+}
+
+impl PinnedPages for ChargedPipe {
+    fn send(&self, socket: BorrowedFd<'_>, length: usize) -> io::Result<usize> {
+        self.pipe.send(socket, length)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // Poisoning is harmless: no update can panic halfway.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

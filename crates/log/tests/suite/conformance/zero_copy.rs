@@ -1,0 +1,260 @@
+//! Zero-copy reads on real files. On a file system that does not support them, the same tests expect copies.
+
+use std::fs::{File, OpenOptions};
+use std::io::{ErrorKind, Read};
+use std::os::fd::AsFd;
+use std::os::unix::fs::FileExt;
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_log::fs::{BoundedFs, IsolatedFs, RealFs, ZeroCopy};
+use raftsman_log::{Log, LogConfig, OpenFiles, ReadData, ReadError, Transfer};
+use raftsman_records::{BatchBuilder, BatchHeader, Compression, empty_batch, patch_base_offset_and_epoch};
+use raftsman_types::{LeaderEpoch, Offset};
+use rustix::fs::Advice;
+use tempfile::TempDir;
+
+use super::compaction::{compact, flush_and_checkpoint};
+use super::rig::{NOW, TOPIC_ID};
+
+const ALL: usize = 16 << 20;
+
+struct Rig {
+    log: Log,
+    files: Arc<OpenFiles>,
+    is_supported: bool,
+    directory: TempDir,
+}
+
+fn batch(bytes: usize, seed: i64) -> Bytes {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.append(NOW.0, Some(b"key"), Some(&vec![seed as u8 + 1; bytes]), &[]);
+    builder.build(0, LeaderEpoch::NONE)
+}
+
+impl Rig {
+    fn on(fs: RealFs, max_pipes: usize) -> Rig {
+        let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("created");
+        let zero_copy = Arc::<ZeroCopy>::default();
+        zero_copy.enable(max_pipes);
+        let files = Arc::new(OpenFiles::new(2));
+        let fs = Arc::new(IsolatedFs::new(Arc::new(fs.with_zero_copy(zero_copy))));
+        let fs = Arc::new(BoundedFs::new(fs, Arc::clone(&files)));
+        let config = LogConfig { segment_bytes: 2_000_000, tail_cache_bytes: 0, compact: true, ..LogConfig::default() };
+        let log = Log::open(fs, directory.path().join("t-0"), TOPIC_ID, config, true, 0, NOW).expect("opened").0;
+        let is_supported = matches!(rustix::fs::statfs(directory.path()).expect("known").f_type, 0xef53 | 0x5846_5342);
+        Rig { log, files, is_supported, directory }
+    }
+
+    fn with(sizes: &[usize]) -> Rig {
+        let mut rig = Rig::on(RealFs::new(), 64);
+        rig.append(sizes);
+        rig
+    }
+
+    fn append(&mut self, sizes: &[usize]) {
+        for size in sizes {
+            self.log.append_as_leader(batch(*size, self.log.log_end_offset()), LeaderEpoch(0), NOW).expect("appended");
+        }
+        flush_and_checkpoint(&mut self.log);
+    }
+
+    fn try_read(&self, from: Offset, max_bytes: usize, upto: Offset) -> Result<ReadData, ReadError> {
+        loop {
+            match self.log.read_for_transfer(from, max_bytes, upto, true, Transfer::ZeroCopy)? {
+                Ok(data) => return Ok(data),
+                Err(cold) if cold.load() => {}
+                Err(_) => return self.log.read(from, max_bytes, upto, true),
+            }
+        }
+    }
+
+    fn read(&self) -> ReadData {
+        self.try_read(0, ALL, Offset::MAX).expect("read")
+    }
+
+    /// Reads until everything is pinned. A read or write that needed the disk, even for metadata, causes another copy.
+    fn pin(&self) -> ReadData {
+        let pinned = (0..5).map(|_| self.read()).find(|data| data.chunks.is_empty() == self.is_supported);
+        pinned.expect("verified batches are pinned")
+    }
+
+    fn copy(&self) -> Vec<u8> {
+        self.log.read(0, ALL, Offset::MAX, true).expect("read").chunks.concat()
+    }
+
+    fn open_segment(&self) -> File {
+        let path = self.directory.path().join("t-0/00000000000000000000.log");
+        OpenOptions::new().read(true).write(true).open(path).expect("opened")
+    }
+}
+
+fn evict(file: &File) {
+    file.sync_data().expect("synced");
+    rustix::fs::fadvise(file, 0, None, Advice::DontNeed).expect("evicted");
+}
+
+/// Returns what a client receives. `meanwhile` runs when the first bytes are in the socket and the rest in pipes.
+fn receive(data: ReadData, meanwhile: impl FnOnce()) -> Vec<u8> {
+    let (broker, mut client) = UnixStream::pair().expect("connected");
+    [&broker, &client].iter().for_each(|socket| socket.set_nonblocking(true).expect("set"));
+    let mut meanwhile = std::iter::once(meanwhile);
+    let mut received = Vec::new();
+    for mut part in data.pinned {
+        while part.length > 0 {
+            part.length -= part.pages.send(broker.as_fd(), part.length).expect("sent");
+            meanwhile.by_ref().for_each(|run| run());
+            assert_eq!(client.read_to_end(&mut received).expect_err("open").kind(), ErrorKind::WouldBlock);
+        }
+    }
+    meanwhile.for_each(|run| run());
+    [received, data.chunks.concat()].concat()
+}
+
+#[test]
+fn zero_copy_returns_the_same_batches_as_a_copy_within_all_limits() {
+    let rig = Rig::with(&[100, 30_000, 200_000, 50_000, 10, 70_000, 900_000, 40_000].repeat(2));
+    rig.pin();
+    for from in 0..16 {
+        for (max_bytes, upto) in [(1, 16), (250_000, 16), (1 << 20, 16), (ALL, 16), (ALL, from + 3)] {
+            let copied = rig.log.read(from, max_bytes, upto, true).expect("read");
+            let data = rig.try_read(from, max_bytes, upto).expect("read");
+            assert_eq!((data.next_offset, data.len()), (copied.next_offset, copied.len()));
+            assert!(receive(data, || ()) == copied.chunks.concat(), "{from}..{upto} within {max_bytes}");
+        }
+    }
+}
+
+#[test]
+fn written_batches_are_pinned_until_their_file_is_closed() {
+    // Several logs are tried, because the kernel may evict a page at any time.
+    let mut rigs = (0..5).map(|_| Rig::with(&[200_000]));
+    let mut rig = rigs.find(|rig| rig.read().chunks.is_empty() == rig.is_supported).expect("the first read pins");
+    assert_eq!(rig.log.release_cold_files(), !rig.is_supported);
+    assert!(rig.log.release_files() && rig.read().pinned.is_empty());
+    rig.pin();
+    assert!(Rig::with(&[20_000]).log.release_cold_files());
+}
+
+#[test]
+fn truncation_and_new_appends_do_not_change_a_response() {
+    // The truncation point is in the socket, in a pipe, and in the file's last page.
+    for offset in [0, 1, 2, 3] {
+        let mut rig = Rig::with(&[10_000, 500_000, 300_000, 10]);
+        let expected = rig.copy();
+        let received = receive(rig.pin(), || {
+            assert_eq!(rig.log.truncate_to(offset).expect("truncated"), offset);
+            assert!(expected.starts_with(&rig.copy()));
+            rig.append(&[77, 900_000]);
+        });
+        assert!(received == expected, "truncated at {offset}");
+        assert!(receive(rig.pin(), || ()) == rig.copy());
+    }
+}
+
+#[test]
+fn eviction_deletion_and_compaction_do_not_change_a_response() {
+    let changes: [fn(&mut Rig); 3] = [
+        |rig| evict(&rig.open_segment()),
+        |rig| rig.log.reset_to(0).expect("reset"),
+        |rig| {
+            compact(&mut rig.log, NOW);
+        },
+    ];
+    for change in changes {
+        let mut rig = Rig::with(&[800_000; 3]);
+        let expected = rig.copy();
+        assert!(receive(rig.pin(), || change(&mut rig)) == expected);
+        assert!(receive(rig.read(), || ()) == rig.copy());
+    }
+}
+
+#[test]
+fn a_repair_does_not_change_a_response() {
+    let source = Rig::with(&[800_000; 3]);
+    let mut rig = Rig::with(&[800_000]);
+    let expected = rig.copy();
+    let received = receive(rig.pin(), || {
+        rig.append(&[800_000; 2]);
+        rig.open_segment().write_all_at(b"corrupt", 1_000_000).expect("written");
+        let mut repair = rig.log.begin_repair(0, NOW).expect("begun").expect("the segment exists");
+        assert!(repair.scan().expect("scanned"));
+        while let Some(range) = repair.missing().pop() {
+            assert!(repair.fill(&source.log.read_range(range, ALL).expect("read").expect("found")).expect("filled"));
+        }
+        assert!(rig.log.swap_repaired(&repair, repair.write(NOW).expect("written")).expect("swapped"));
+    });
+    assert!(received == expected && receive(rig.pin(), || ()) == source.copy());
+}
+
+#[test]
+fn batches_are_verified_while_and_after_another_program_has_the_file_open() {
+    let mut rig = Rig::with(&[200_000]);
+    let other = rig.open_segment();
+    assert!((0..3).all(|_| rig.read().pinned.is_empty()));
+    other.write_all_at(b"corrupt", 100_000).expect("written");
+    drop(other);
+    rig.append(&[200_000]);
+    assert!(matches!(rig.try_read(0, ALL, 2), Err(ReadError::Corrupt { .. })));
+}
+
+#[test]
+fn evicted_batches_are_verified_whoever_reads_them_back() {
+    let readers: [fn(&Rig); 3] = [
+        |_| (),
+        |rig| assert!(rig.log.read(0, ALL, 1, true).is_err()),
+        |rig| assert!(rig.open_segment().read_to_end(&mut Vec::new()).is_ok()),
+    ];
+    for read_back in readers {
+        let mut rig = Rig::with(&[]);
+        // The log does not notice a handle that is older than its watch, so this one can simulate a bad disk.
+        let disk = rig.open_segment();
+        rig.append(&[200_000]);
+        disk.write_all_at(b"corrupt", 100_000).expect("written");
+        evict(&disk);
+        read_back(&rig);
+        assert!(matches!(rig.try_read(0, ALL, 1), Err(ReadError::Corrupt { .. })));
+    }
+}
+
+#[test]
+fn batches_that_readahead_has_loaded_are_verified() {
+    let mut rig = Rig::with(&[]);
+    let disk = rig.open_segment();
+    rig.append(&[100_000; 19]);
+    disk.write_all_at(b"corrupt", 1_550_000).expect("written");
+    evict(&disk);
+    for offset in 0..=15 {
+        assert_eq!(rig.try_read(offset, 110_000, 19).is_ok(), offset < 15);
+    }
+}
+
+#[test]
+fn unread_responses_hold_a_limited_number_of_pipes_and_no_segment_files() {
+    let mut rig = Rig::on(RealFs::new(), 2);
+    rig.append(&[100_000]);
+    let unread = [rig.pin(), rig.pin()];
+    assert_eq!(rig.read().chunks.concat(), rig.copy());
+    drop(unread);
+    let _unread = rig.pin();
+    rig.append(&[900_000; 5]);
+    assert!(rig.log.segment_count() == 3 && rig.files.open_count() <= 2);
+}
+
+#[test]
+fn empty_batches_are_never_pinned() {
+    let mut rig = Rig::with(&[200_000]);
+    let mut empty = empty_batch(&BatchHeader::parse(&batch(1, 0)).expect("valid")).to_vec();
+    patch_base_offset_and_epoch(&mut empty, 1, LeaderEpoch(0));
+    rig.log.append_as_follower(empty.clone().into(), NOW).expect("appended");
+    rig.append(&[200_000]);
+    assert!((0..3).all(|_| rig.read().chunks.concat().windows(empty.len()).any(|bytes| bytes == empty)));
+}
+
+#[test]
+fn the_portable_fallback_copies() {
+    let mut rig = Rig::on(RealFs::portable(), 64);
+    rig.append(&[200_000]);
+    assert!(rig.read().chunks.concat() == rig.copy() && rig.log.release_cold_files());
+}
