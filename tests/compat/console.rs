@@ -121,6 +121,7 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     let seen = killed.elapsed();
     eprintln!("the page showed the killed node after {} ms", seen.as_millis());
     assert!(seen < SOON, "{seen:?}");
+    browser.wait_for("The quorum survives no further failure");
     cluster.node(3).start();
     browser.wait_for("All is well");
     // A node that responds late is no fault of the page.

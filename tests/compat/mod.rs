@@ -10,6 +10,7 @@ mod confluent;
 mod console;
 mod console_acting;
 mod console_fields;
+mod console_on_call;
 mod console_reading;
 mod consumer_groups;
 mod delete_records;

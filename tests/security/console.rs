@@ -25,6 +25,37 @@ fn log_in(console: SocketAddr, user: &str) -> String {
     format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {response}")))
 }
 
+/// The nodes' own user may describe neither the topics nor the groups.
+fn charts_and_findings_have_only_what_the_user_may_describe(
+    cluster: &ProcessCluster,
+    console: SocketAddr,
+    alice: &str,
+    admin: &str,
+) {
+    cluster.allow(Protection::USER, &["--operation", "Describe", "--group", "charted"]);
+    let record = json!({ "topic": "payroll", "partition": 0 }).to_string();
+    assert_eq!(ask(console, "/api/record", admin, &record).0, 200);
+    let offsets = ["orders", "payroll"].map(|topic| json!({ "topic": topic, "partition": 0, "offset": 0 }));
+    let reset = json!({ "offsets": offsets }).to_string();
+    for path in ["/api/reset-offsets?name=private", "/api/reset-offsets?name=charted"] {
+        wait_until("the offsets to be committed", WAIT_TIMEOUT, || ask(console, path, admin, &reset).0 == 200);
+    }
+    let get = |path: &str, user: &str| ask(console, path, user, "").1;
+    for (user, lag, group) in [(admin, 2, "private"), (admin, 2, "charted"), (alice, 1, "charted")] {
+        let expected = format!(r#"{lag}.0],"name":"{group}""#);
+        wait_until(&expected, WAIT_TIMEOUT, || get("/api/history", user).contains(&expected));
+    }
+    assert!(!get("/api/history", alice).contains("private"));
+    for path in ["/api/history?group=private", "/api/history?topic=payroll"] {
+        let response = get(path, alice);
+        let (_, values) = response.split_once(r#""groups""#).expect("it is a history");
+        assert!(!values.contains('.'), "{path} has a lag or rate: {response}");
+    }
+    for (user, words) in [(alice, "needs Describe on the cluster"), (admin, r#""spareNodes":0"#)] {
+        wait_until(words, WAIT_TIMEOUT, || get("/api/health", user).contains(words));
+    }
+}
+
 /// Alice may read and write the topic `orders`, and nothing of `payroll`.
 fn a_subject_has_the_permissions_of_its_topic(cluster: &ProcessCluster, console: SocketAddr, alice: &str, admin: &str) {
     let configs = [("cleanup.policy".to_owned(), "compact".to_owned())].into();
@@ -165,6 +196,7 @@ fn the_console_has_the_permissions_of_its_user() {
         }
     }
     cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);
+    charts_and_findings_have_only_what_the_user_may_describe(&cluster, console, &alice, &admin);
     a_subject_has_the_permissions_of_its_topic(&cluster, console, &alice, &admin);
     changes_are_made_in_the_name_of_the_user(&cluster, console, &alice);
 

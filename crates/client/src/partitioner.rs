@@ -18,6 +18,39 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     ((murmur2(key) & 0x7fff_ffff) % partitions.max(1) as u32) as i32
 }
 
+/// The default partitioners of the common clients. They put the same key into different partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyHash {
+    /// Java, franz-go, KafkaJS and kafka-python.
+    Murmur2,
+    /// librdkafka.
+    Crc32,
+    /// Sarama.
+    Fnv1a,
+}
+
+impl KeyHash {
+    pub const ALL: [KeyHash; 3] = [KeyHash::Murmur2, KeyHash::Crc32, KeyHash::Fnv1a];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            KeyHash::Murmur2 => "murmur2",
+            KeyHash::Crc32 => "crc32",
+            KeyHash::Fnv1a => "fnv1a",
+        }
+    }
+
+    pub fn partition(self, key: &[u8], partitions: i32) -> i32 {
+        let mix = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
+        let hash = match self {
+            KeyHash::Murmur2 => return partition_for_key(key, partitions),
+            KeyHash::Crc32 => raftsman_records::crc32(key),
+            KeyHash::Fnv1a => key.iter().fold(0x811c_9dc5, mix).cast_signed().unsigned_abs(),
+        };
+        (hash % partitions.max(1) as u32) as i32
+    }
+}
+
 /// Austin Appleby's MurmurHash2, 32 bits, with the seed Kafka uses.
 fn murmur2(data: &[u8]) -> u32 {
     const M: u32 = 0x5bd1_e995;

@@ -72,7 +72,9 @@ impl HttpThread {
     pub fn console(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<HttpThread> {
         let parts = Arc::new(Parts::new(broker, options));
         let router = router::console(parts.clone());
-        let beside = async move { parts.follow_changes().await };
+        let beside = async move {
+            tokio::join!(parts.follow_changes(), parts.record_history());
+        };
         HttpThread::start("console", socket, router, CONSOLE_LIMITS, beside, async {})
     }
 

@@ -35,7 +35,7 @@ pub fn find_flipped_bit(bytes: &[u8]) -> Option<(usize, u8)> {
 }
 
 /// CRC-32 (IEEE 802.3), the checksum of message formats 0 and 1.
-pub(crate) fn crc32(bytes: &[u8]) -> u32 {
+pub fn crc32(bytes: &[u8]) -> u32 {
     crc_fast::checksum(CrcAlgorithm::Crc32IsoHdlc, bytes) as u32
 }
 

@@ -132,6 +132,10 @@ impl ProcessCluster {
                 .map(|(key, value)| (key.to_owned(), value))
                 .collect();
                 settings.extend(options.settings.iter().cloned());
+                // Otherwise whichever node of all running tests got the default port would send the console's requests.
+                if settings.iter().all(|(key, _)| key != "console.listener") {
+                    settings.push(("console.listener".to_owned(), "none".to_owned()));
+                }
                 ProcessNode::new(id, *client, directory, settings)
             })
             .collect();

@@ -7,7 +7,7 @@
 //! clients often share the inter-broker listener. Handlers, logs and metrics see only [`CLIENT_ID`].
 //!
 //! A broker that does not authenticate uses its client id to distinguish itself from other
-//! anonymous clients, whose ACLs would otherwise apply to it.
+//! anonymous clients, whose ACLs would otherwise apply to it. Every broker does the same for [`SAMPLING_REQUESTS`].
 
 use std::net::IpAddr;
 
@@ -28,6 +28,9 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::DescribeTopicPartitions,
     ApiKey::DescribeConfigs,
     ApiKey::DescribeLogDirs,
+    ApiKey::DescribeCluster,
+    ApiKey::DescribeQuorum,
+    ApiKey::ResumeDeletion,
     ApiKey::DescribeLinks,
     ApiKey::DescribeIntegrity,
     ApiKey::ListOffsets,
@@ -57,6 +60,21 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::DeleteAcls,
     ApiKey::DescribeClientQuotas,
     ApiKey::AlterClientQuotas,
+];
+
+/// The APIs with which a broker samples offsets for the console's charts. They return no records and change
+/// no offsets, and a broker needs only ClusterAction for them.
+const SAMPLING_REQUESTS: &[ApiKey] = &[
+    ApiKey::Metadata,
+    ApiKey::ListOffsets,
+    ApiKey::FindCoordinator,
+    ApiKey::ListGroups,
+    ApiKey::DescribeGroups,
+    ApiKey::ConsumerGroupDescribe,
+    ApiKey::ShareGroupDescribe,
+    ApiKey::StreamsGroupDescribe,
+    ApiKey::OffsetFetch,
+    ApiKey::DescribeShareGroupOffsets,
 ];
 
 const PROXY_CLIENT_ID: &str = "raftsman-http-proxy";
@@ -110,10 +128,11 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
             && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster)
     };
     let Some((incarnation, address, principal)) = named else {
-        let is_anonymous_broker = authorizer.settings().is_some_and(|settings| settings.has_anonymous_nodes)
-            && caller.client_id.as_deref().is_some_and(|id| is_of_broker(&state.metadata.load(), id))
-            && is_node();
-        return Ok(if is_anonymous_broker { Caller { principal: Principal::Node, ..caller } } else { caller });
+        let acts_as_node =
+            authorizer.settings().is_some_and(|it| it.has_anonymous_nodes || SAMPLING_REQUESTS.contains(&key))
+                && caller.client_id.as_deref().is_some_and(|id| is_of_broker(&state.metadata.load(), id))
+                && is_node();
+        return Ok(if acts_as_node { Caller { principal: Principal::Node, ..caller } } else { caller });
     };
     let is_proxy = caller.client_id.as_deref().is_some_and(|id| id.starts_with(PROXY_CLIENT_ID));
     let (client_id, requests) = if is_proxy { (PROXY_CLIENT_ID, PROXY_REQUESTS) } else { (CLIENT_ID, REQUESTS) };

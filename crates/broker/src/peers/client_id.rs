@@ -8,7 +8,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_net::BROKER_CLIENT_PREFIX;
 use raftsman_types::{BrokerId, Uuid};
 
-pub(super) fn of_broker(image: &MetadataImage, id: BrokerId) -> String {
+pub fn of_broker(image: &MetadataImage, id: BrokerId) -> String {
     match image.broker(id) {
         Some(registration) => format!("{BROKER_CLIENT_PREFIX}{id}-{}", registration.incarnation.0),
         None => format!("{BROKER_CLIENT_PREFIX}{id}"),

@@ -18,6 +18,7 @@ mod share_state;
 mod tests;
 
 pub(crate) use batches::Batches;
+pub use client_id::of_broker as broker_client_id;
 pub(crate) use client_id::{is_of_broker, without_incarnation};
 pub use error::PeerError;
 pub(crate) use markers::Marker;

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::leader::ChangeError;
 use super::permissions::{Permissions, needed};
-use super::topic::{locate, new_topic, protector};
+use super::topic::{locate, new_topic, serving_broker};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
 /// The maximum size of a request body that is parsed on the caller's thread.
@@ -52,9 +52,9 @@ impl SchemaService {
         self.try_serve(caller, &rest).await.unwrap_or_else(|rejection| rejection)
     }
 
-    /// Whether `_schemas` belongs to the built-in registry, and not to an external one.
+    /// Whether `_schemas` belongs to the built-in registry, and not to an external one. The topic need not exist yet.
     pub fn owns_topic(&self) -> bool {
-        protector(TOPIC, &self.0.metadata.load(), &self.0.config).is_some()
+        serving_broker(&self.0.metadata.load(), &self.0.config).is_some()
     }
 
     async fn try_serve(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {

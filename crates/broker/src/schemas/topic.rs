@@ -45,6 +45,11 @@ pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;
     }
+    serving_broker(image, config)
+}
+
+/// A broker that has a registry listener.
+pub(super) fn serving_broker(image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     let mut others = image.brokers.values().filter(|broker| broker.id != config.node_id);
     let other = others.find(|broker| broker.features.iter().any(|(name, ..)| &**name == SERVES_SCHEMAS.0));
     config.serves_schemas.then_some(config.node_id).or(other.map(|broker| broker.id))

@@ -30,13 +30,14 @@ pub(crate) async fn disks(user: ConsoleUser) -> HandlerResult {
 fn directory(directory: &LogDirDescription, user: &ConsoleUser) -> Value {
     let visible = directory.replicas.iter().filter(|(at, _)| user.may_describe(Resource::Topic(&at.topic)));
     let sizes: Vec<i64> = visible.map(|(_, replica)| replica.size_bytes).collect();
+    let is_online = directory.error == ErrorCode::None;
     json!({
         "path": directory.path,
-        "isOffline": directory.error != ErrorCode::None,
+        "isOffline": !is_online,
         "total": directory.total_bytes,
         "free": directory.usable_bytes,
-        "replicas": sizes.len(),
-        "bytes": sizes.iter().sum::<i64>(),
+        "replicas": is_online.then_some(sizes.len()),
+        "bytes": is_online.then(|| sizes.iter().sum::<i64>()),
     })
 }
 

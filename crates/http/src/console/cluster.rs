@@ -8,13 +8,14 @@ use std::time::Duration;
 use axum::extract::State;
 use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, Resource, TopicImage, features};
 use raftsman_net::join_host_port;
-use raftsman_types::{BrokerId, Principal, is_internal_topic};
+use raftsman_types::{BrokerId, Principal};
 use serde_json::{Value, json};
 
 use super::Shared;
 use super::feed::now_ms;
 use super::query::Query;
 use super::response::{HandlerResult, Json};
+use super::topics::is_internal;
 use super::user::ConsoleUser;
 
 /// How long the page waits for a change before it asks again. Proxies give up after a minute.
@@ -124,7 +125,7 @@ fn describe(image: &MetadataImage) -> Value {
             troubled.push(json!({ "topic": &*topic.name, "isOffline": worst == 2 }));
         }
     }
-    let internal = image.topics.values().filter(|topic| is_internal_topic(&topic.name)).count();
+    let internal = image.topics.values().filter(|topic| is_internal(&topic.name)).count();
     let level = image.features.get(features::METADATA_VERSION).copied();
     json!({
         "clusterId": image.cluster_id.as_deref(),
@@ -168,7 +169,7 @@ fn describe(image: &MetadataImage) -> Value {
 /// broker leads it (`L`), has a replica that is in sync (`s`), being copied to it (`c`) or behind
 /// (`b`), or none (`.`). `None` if there are too many to draw.
 fn raft(image: &MetadataImage, broker: BrokerId) -> Option<String> {
-    let topics = image.topic_ids.iter().filter(|(name, _)| !is_internal_topic(name));
+    let topics = image.topic_ids.iter().filter(|(name, _)| !is_internal(name));
     let partitions = topics.filter_map(|(_, id)| image.topic(*id)).flat_map(|topic| topic.partitions.values());
     let letter = |partition: &Arc<PartitionImage>| match partition {
         p if p.leader == Some(broker) => 'L',

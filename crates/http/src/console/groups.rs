@@ -3,25 +3,72 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
-use raftsman_client::{ByPartition, Client, CommittedOffset, GroupListing, ListedOffset, OffsetAt};
-use raftsman_metadata::Resource;
+use raftsman_client::any_group::{Group, Kind, ask};
+use raftsman_client::{GroupListing, OffsetAt, Offsets, WaitingRecords};
+use raftsman_metadata::{MetadataImage, Resource};
 use raftsman_replica::ConsumerLag;
 use raftsman_types::{TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
 use super::Shared;
-use super::group::{Group, Kind, ask};
+use super::lag::{self, Lag, read_by};
 use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
 
 /// Groups in one response. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
-/// Groups that are asked for at the same time.
-const AT_ONCE: usize = 16;
 
-type Offsets = ByPartition<Option<ListedOffset>>;
+/// What the partitions' replicas know about some groups. Whatever is missing is unknown.
+#[derive(Default)]
+struct Progress {
+    /// By partition and committed offset.
+    unread: BTreeMap<(TopicPartition, i64), ConsumerLag>,
+    ends: Offsets,
+    retained: Offsets,
+}
+
+impl Progress {
+    /// Looks up the ends of `partitions`, which must include those without a committed offset.
+    async fn read(console: &Shared, user: &ConsoleUser, groups: &[Group], partitions: Vec<TopicPartition>) -> Progress {
+        let image = console.metadata.load();
+        let mut committed = Vec::new();
+        let mut positions = Vec::new();
+        for (at, position) in groups.iter().flat_map(|group| &group.committed) {
+            let Some(topic_id) = image.topic_ids.get(&at.topic).copied() else { continue };
+            committed.push((at.clone(), position.offset));
+            positions.push((TopicIdPartition { topic_id, partition: at.partition }, position.offset));
+        }
+        let (unread, ends) = tokio::join!(
+            console.replicas.consumer_lag(positions),
+            lag::offsets(&user.client, &image, partitions, OffsetAt::Latest),
+        );
+        let retained = lag::retained(&user.client, &image, groups, &ends).await;
+        let unread = committed.into_iter().zip(unread).filter_map(|(key, unread)| Some((key, unread?))).collect();
+        Progress { unread, ends, retained }
+    }
+
+    fn unread(&self, group: &Group, at: &TopicPartition) -> Option<&ConsumerLag> {
+        self.unread.get(&(at.clone(), group.committed.get(at)?.offset))
+    }
+
+    fn lag(&self, group: &Group, at: &TopicPartition) -> Lag {
+        Lag::of(group, at, self.unread(group, at).map(|unread| unread.records), &self.retained)
+    }
+
+    fn total(&self, group: &Group) -> Lag {
+        Lag::total(read_by(group).into_iter().map(|at| self.lag(group, at)))
+    }
+
+    /// How long the first unread record has waited.
+    fn age_ms(&self, group: &Group, at: &TopicPartition) -> Option<u64> {
+        self.unread(group, at)?.age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX))
+    }
+
+    fn oldest_ms(&self, group: &Group) -> Option<u64> {
+        group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(|at| self.age_ms(group, at)).max()
+    }
+}
 
 /// The groups whose names contain `find`, by name.
 pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
@@ -32,37 +79,25 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     listed.retain(|group| user.may_describe(Resource::Group(&group.group_id)));
     let found = listed.len();
     listed.truncate(GROUPS);
-    let mut details = ask_all(&user.client, &listed).await;
-    details.values_mut().for_each(|group| hide_topics(group, &user));
-    if let Some(topic) = topic {
-        details.retain(|_, group| reads(topic, group));
-        listed.retain(|group| details.contains_key(&group.group_id));
-    }
-    let mut lag = consumer_lag(&console, details.values().flat_map(|group| &group.committed)).await.into_iter();
-    // The responses are in the order of the requests, so each group takes its own.
-    let behind: BTreeMap<&str, Vec<Option<ConsumerLag>>> = details
-        .iter()
-        .map(|(name, group)| (name.as_str(), lag.by_ref().take(group.committed.len()).collect()))
-        .collect();
-    let groups = listed.iter().map(|group| {
-        let name = group.group_id.as_str();
-        summary(group, details.get(name), behind.get(name).map_or(&[], Vec::as_slice))
+    let mut groups = lag::describe_groups(&user.client, &listed).await;
+    groups.iter_mut().for_each(|group| hide_topics(group, &user));
+    let is_incomplete = lacks_coordinator(&console.metadata.load()) || (topic.is_some() && groups.len() < found);
+    groups.retain(|group| topic.is_none_or(|topic| read_by(group).iter().any(|at| *at.topic == *topic)));
+    let progress = Progress::read(&console, &user, &groups, lag::uncommitted(&groups)).await;
+    let details = BTreeMap::from_iter(groups.iter().map(|group| (&group.described.group_id, group)));
+    listed.retain(|group| topic.is_none() || details.contains_key(&group.group_id));
+    let rows = listed.iter().map(|listed| {
+        let mut row = summary(listed, details.get(&listed.group_id).copied(), &progress);
+        row["trend"] = console.history.trend(&listed.group_id, &user);
+        row
     });
-    Ok(Json(json!({ "groups": groups.collect::<Vec<_>>(), "found": found })))
+    Ok(Json(json!({ "groups": rows.collect::<Value>(), "found": found, "isIncomplete": is_incomplete })))
 }
 
-/// The lags from these offsets, in the same order. `None` where a lag is unknown.
-async fn consumer_lag<'a>(
-    console: &Shared,
-    committed: impl Iterator<Item = (&'a TopicPartition, &'a CommittedOffset)>,
-) -> Vec<Option<ConsumerLag>> {
-    let image = console.metadata.load();
-    let position = |(at, committed): (&TopicPartition, &CommittedOffset)| {
-        // The topic may have been deleted. Then there is no partition with the id zero either.
-        let topic_id = image.topic_ids.get(&at.topic).copied().unwrap_or_default();
-        (TopicIdPartition { topic_id, partition: at.partition }, committed.offset)
-    };
-    console.replicas.consumer_lag(committed.map(position).collect()).await
+/// No broker lists the groups of an offline partition of the offsets topic.
+fn lacks_coordinator(image: &MetadataImage) -> bool {
+    let offsets = image.topic_by_name("__consumer_offsets");
+    offsets.is_some_and(|topic| topic.partitions.values().any(|partition| partition.leader.is_none()))
 }
 
 /// Brokers pass on the assignments of a classic group without looking into them.
@@ -72,65 +107,15 @@ fn hide_topics(group: &mut Group, user: &ConsoleUser) {
     }
 }
 
-fn reads(topic: &str, group: &Group) -> bool {
-    read_by(group).any(|at| *at.topic == *topic)
-}
-
-/// The partitions that the group's members have or for which it has offsets.
-fn read_by(group: &Group) -> impl Iterator<Item = &TopicPartition> {
-    let assigned = group.described.members.iter().flat_map(|member| &member.assignment);
-    assigned.chain(group.committed.keys()).chain(group.unfinished.keys())
-}
-
-/// Asks the groups' coordinators. A group that is gone or moving is left out.
-async fn ask_all(client: &Client, listed: &[GroupListing]) -> BTreeMap<String, Group> {
-    let mut groups = listed.iter();
-    let mut asked = JoinSet::new();
-    let mut details = BTreeMap::new();
-    loop {
-        while asked.len() < AT_ONCE
-            && let Some(group) = groups.next()
-        {
-            asked.spawn(ask(client.clone(), group.group_id.clone(), Kind::of(group)));
-        }
-        match asked.join_next().await {
-            None => return details,
-            Some(Ok(Ok(group))) => drop(details.insert(group.described.group_id.clone(), group)),
-            Some(Ok(Err(error))) => {
-                tracing::debug!(target: super::LOGGER, "the console cannot describe a group and omits it: {error}")
-            }
-            Some(Err(error)) => {
-                tracing::warn!(target: super::LOGGER, "the console's task for describing a group failed: {error}")
-            }
-        }
-    }
-}
-
-fn summary(listed: &GroupListing, group: Option<&Group>, lag: &[Option<ConsumerLag>]) -> Value {
-    let topics = group.map(|group| read_by(group).map(|at| at.topic.to_string()).collect::<BTreeSet<_>>());
-    let known = || lag.iter().flatten();
-    let lag = group.map(|group| match group.kind {
-        Kind::Share => group.unfinished.values().copied().fold(0, i64::saturating_add),
-        _ => known().map(|lag| lag.records).fold(0, i64::saturating_add),
-    });
-    json!({
+fn summary(listed: &GroupListing, group: Option<&Group>, progress: &Progress) -> Value {
+    group.map_or(Lag::UNKNOWN, |group| progress.total(group)).add_to(json!({
         "name": listed.group_id,
         "kind": Kind::of(listed).name(),
         "state": group.map_or(&listed.state, |group| &group.described.state),
         "members": group.map(|group| group.described.members.len()),
-        "topics": topics,
-        "lag": lag,
-        "age": known().filter(|lag| lag.records > 0).filter_map(age_ms).max(),
-    })
-}
-
-/// How long the first unread record has waited, in milliseconds.
-fn age_ms(lag: &ConsumerLag) -> Option<u64> {
-    lag.age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX))
-}
-
-fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
-    offsets.get(at)?.as_ref().ok()?.map(|listed| listed.offset)
+        "topics": group.map(|group| BTreeSet::from_iter(read_by(group).into_iter().map(|at| &*at.topic))),
+        "age": group.and_then(|group| progress.oldest_ms(group)),
+    }))
 }
 
 /// One group with its members and partitions.
@@ -143,32 +128,30 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
         let message = format!("there is no group {name:?}; it may have been deleted, or its offsets expired");
         return Err(Failure::not_found(message));
     }
-    let all: BTreeSet<TopicPartition> = read_by(&group).cloned().collect();
-    let (ends, lag) = tokio::join!(
-        user.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
-        consumer_lag(&console, group.committed.iter()),
-    );
-    let lag = group.committed.keys().zip(lag).filter_map(|(at, lag)| Some((at, lag?))).collect();
-    Ok(Json(describe(&group, &lag, &ends)))
+    let partitions = read_by(&group).into_iter().cloned().collect();
+    let progress = Progress::read(&console, &user, std::slice::from_ref(&group), partitions).await;
+    let mut view = describe(&group, &progress);
+    view["trend"] = console.history.trend(name, &user);
+    Ok(Json(view))
 }
 
-fn describe(group: &Group, lag: &BTreeMap<&TopicPartition, ConsumerLag>, ends: &Offsets) -> Value {
+fn describe(group: &Group, progress: &Progress) -> Value {
     let described = &group.described;
     let readers = |at: &TopicPartition| {
         let members = described.members.iter().enumerate();
         members.filter(|(_, member)| member.assignment.contains(at)).map(|(index, _)| index).collect::<Vec<_>>()
     };
-    let partitions = ends.keys().map(|at| {
-        let lag = lag.get(at);
-        json!({
+    let partitions = read_by(group).into_iter().map(|at| {
+        progress.lag(group, at).add_to(json!({
             "topic": &*at.topic,
             "partition": at.partition,
             "committed": group.committed.get(at).map(|offset| offset.offset),
-            "end": end(ends, at),
-            "lag": group.unfinished.get(at).copied().or(lag.map(|lag| lag.records)),
-            "age": lag.and_then(age_ms),
+            "end": progress.ends.get(at),
+            "age": progress.age_ms(group, at),
             "members": readers(at),
-        })
+            "mayWait": group.waiting.contains_key(at),
+            "waiting": group.waiting.get(at).copied().flatten().map(describe_waiting),
+        }))
     });
     let members = described.members.iter().map(|member| {
         json!({
@@ -179,14 +162,26 @@ fn describe(group: &Group, lag: &BTreeMap<&TopicPartition, ConsumerLag>, ends: &
             "partitions": member.assignment.len(),
         })
     });
-    json!({
+    progress.total(group).add_to(json!({
         "name": described.group_id,
         "kind": group.kind.name(),
         "state": described.state,
         "assignor": described.assignor,
         "coordinator": described.coordinator,
+        "age": progress.oldest_ms(group),
         "members": members.collect::<Vec<_>>(),
         "partitions": partitions.collect::<Vec<_>>(),
+    }))
+}
+
+fn describe_waiting(waiting: WaitingRecords) -> Value {
+    json!({
+        "backoff": waiting.backoff,
+        "delayed": waiting.delayed,
+        "blocked": waiting.blocked,
+        "nextDue": waiting.next_due_ms,
+        "blockingOffset": waiting.blocking_offset,
+        "isLimitReached": waiting.is_limit_reached,
     })
 }
 
@@ -194,12 +189,12 @@ fn describe(group: &Group, lag: &BTreeMap<&TopicPartition, ConsumerLag>, ends: &
 mod tests {
     use std::time::Duration;
 
-    use raftsman_client::{GroupDescription, GroupMember};
+    use raftsman_client::{CommittedOffset, GroupDescription, GroupMember};
 
     use super::*;
 
     #[test]
-    fn lag_is_counted_by_partition_where_the_group_has_committed() {
+    fn a_lag_is_exact_only_if_that_of_every_partition_is() {
         let at = |partition| TopicPartition { topic: "t".into(), partition };
         let member = GroupMember {
             member_id: "m".to_owned(),
@@ -216,29 +211,25 @@ mod tests {
             assignor: "range".to_owned(),
             members: vec![member],
         };
-        let (first, second) = (at(0), at(1));
         let committed = [(at(0), CommittedOffset { offset: 4, leader_epoch: None })].into();
-        let group = Group { kind: Kind::Consumer, described, committed, unfinished: BTreeMap::new() };
-        let listed = |offset| Ok(Some(ListedOffset { offset, timestamp_ms: None }));
-        let ends: Offsets = [(first.clone(), listed(10)), (second, listed(3))].into();
-        let lag = ConsumerLag { records: 6, age: Some(Duration::from_secs(2)) };
-        let view = describe(&group, &[(&first, lag)].into(), &ends);
-        assert_eq!((&view["partitions"][0]["lag"], &view["partitions"][1]["lag"]), (&json!(6), &Value::Null));
-        assert_eq!((&view["partitions"][1]["members"], &view["members"][0]["host"]), (&json!([0]), &json!("10.0.0.1")));
-        let listing = GroupListing {
-            group_id: "g".to_owned(),
-            protocol_type: "consumer".to_owned(),
-            state: String::new(),
-            group_type: String::new(),
-        };
-        let view = summary(&listing, Some(&group), &[Some(lag), None]);
-        assert_eq!((&view["lag"], &view["age"], &view["topics"]), (&json!(6), &json!(2_000), &json!(["t"])));
-
-        let group = Group { kind: Kind::Share, unfinished: [(at(0), 3)].into(), ..group };
-        let listing = GroupListing { group_type: "Share".to_owned(), ..listing };
-        let view = summary(&listing, Some(&group), &[Some(lag)]);
-        assert_eq!((&view["lag"], &view["kind"]), (&json!(3), &json!("share")), "some are finished out of order");
-        let view = describe(&group, &[(&first, lag)].into(), &ends);
-        assert_eq!(view["partitions"][0]["lag"], json!(3));
+        let unfinished = [(at(0), 2)].into();
+        let group = Group { kind: Kind::Consumer, described, committed, unfinished, waiting: BTreeMap::new() };
+        let unread = ConsumerLag { records: 6, age: Some(Duration::from_secs(2)) };
+        for (kind, unread, retained, expected) in [
+            (Kind::Consumer, Some(unread), Some(0), json!([6, 6, 6, 2_000])),
+            (Kind::Consumer, Some(unread), Some(3), json!([null, 6, 9, 2_000])),
+            (Kind::Consumer, Some(unread), None, json!([null, 6, null, 2_000])),
+            (Kind::Consumer, None, Some(0), json!([null, 0, null, null])),
+            (Kind::Share, Some(unread), Some(0), json!([2, 2, 2, 2_000])),
+        ] {
+            let progress = Progress {
+                unread: BTreeMap::from_iter(unread.map(|unread| ((at(0), 4), unread))),
+                retained: BTreeMap::from_iter(retained.map(|records| (at(1), records))),
+                ..Progress::default()
+            };
+            let view = describe(&Group { kind, ..group.clone() }, &progress);
+            assert_eq!(json!([view["lag"], view["minLag"], view["maxLag"], view["age"]]), expected);
+            assert_eq!(json!([view["partitions"][1]["members"], view["members"][0]["host"]]), json!([[0], "10.0.0.1"]));
+        }
     }
 }

@@ -4,21 +4,25 @@
 //! here, as JSON: the state of the cluster from this node's metadata, everything else through a
 //! Kafka client. So any broker's console shows the whole cluster. `guard` rejects cross-site
 //! requests, `login` authenticates, and `user` filters by the user's permissions. `admin` and
-//! `produce` change the cluster.
+//! `produce` change the cluster. `findings` checks its health, and `history` samples it for the charts.
 
 mod activity;
 pub(crate) mod admin;
 pub(crate) mod brokers;
 pub(crate) mod cluster;
+pub(crate) mod dead_letters;
 mod disks;
 mod feed;
-mod group;
+pub(crate) mod findings;
 pub(crate) mod groups;
 pub(crate) mod guard;
+pub(crate) mod history;
 pub(crate) mod integrity;
+mod lag;
 pub(crate) mod links;
 pub(crate) mod login;
 pub(crate) mod page;
+mod partitioning;
 pub(crate) mod produce;
 pub(crate) mod query;
 pub(crate) mod records;
@@ -86,6 +90,7 @@ pub(crate) struct Parts {
     may_write: bool,
     guard: Guard,
     feed: Feed,
+    history: history::History,
     disks: DiskCache,
     turns: records::Turns,
 }
@@ -112,6 +117,7 @@ impl Parts {
             may_write: options.may_write,
             guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),
             feed: Feed::new(),
+            history: history::History::default(),
             disks: DiskCache::default(),
             turns: records::Turns::default(),
         }
@@ -149,6 +155,11 @@ impl Parts {
         let message =
             "the console is read-only: set console.write.enable=true in server.properties and restart the node";
         if self.may_write { Ok(()) } else { Err(Failure::new(StatusCode::FORBIDDEN, message)) }
+    }
+
+    /// Records the history for the charts. After a panic it starts again.
+    pub(crate) async fn record_history(&self) {
+        while contain_future("a sample for the console's charts", history::sampler::run(self)).await.is_err() {}
     }
 
     /// Records the cluster's changes for the page. After a panic it goes on with the next change.

@@ -5,7 +5,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::State;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use raftsman_client::{ConsumerRecord, Producer, ProducerOptions, ProducerRecord};
+use raftsman_client::{Client, ConsumerRecord, Producer, ProducerOptions, ProducerRecord};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::json_memory;
 use raftsman_schemas::readable::{Primitive, connect};
@@ -18,8 +18,8 @@ use super::Shared;
 use super::records::{self, Place};
 use super::response::{Failure, HandlerResult, Json};
 use super::schemas::{Decoder, Reading, Schemas, WithSchema, header};
-use super::topics;
 use super::user::ConsoleUser;
+use super::{partitioning, topics};
 
 /// A record larger than this is written with another tool.
 pub(crate) const BODY_BYTES: usize = 8 << 20;
@@ -31,6 +31,8 @@ struct Written {
     topic: String,
     /// Chosen by the key, if missing.
     partition: Option<i32>,
+    /// How the key is hashed. The default is that of Java clients.
+    partitioner: Option<String>,
     key: Option<Payload>,
     /// Without a value the record is a tombstone.
     value: Option<Payload>,
@@ -118,21 +120,41 @@ pub(crate) async fn produce(State(console): State<Shared>, user: ConsoleUser, bo
     }
     let written: Written = serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body))
         .map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
-    // The permission check comes first, so that a denied user does not learn whether the topic exists.
-    console.authorize(&user.caller, Operation::Write, Resource::Topic(written.topic.trim()))?;
-    topics::find(&console.metadata.load(), written.topic.trim())?;
-    if is_internal_topic(written.topic.trim()) {
-        return Err(Failure::bad_request("only brokers write to internal topics: choose another topic"));
-    }
+    check_target(&console, &user, written.topic.trim())?;
     let mut original = None;
     if let Some(place) = &written.original {
         console.authorize(&user.caller, Operation::Read, Resource::Topic(&place.topic))?;
         original = Some(records::find(&console, &user, place).await?.0);
     }
-    let record = record(written, original.as_ref(), Schemas::of(&console, &user)).await?;
+    let partitioner = written.partitioner.clone();
+    let mut record = record(written, original.as_ref(), Schemas::of(&console, &user)).await?;
+    let mut chosen = None;
+    if let (None, Some(key), Some(partitioner)) = (record.partition, &record.key, &partitioner) {
+        let (partition, hash) = partitioning::choose(&console, &user, &record.topic, key, partitioner).await?;
+        record.partition = Some(partition);
+        chosen = Some(hash.name());
+    }
+    let mut response = send(user.client, record).await?;
+    response.0["partitioner"] = chosen.into();
+    Ok(response)
+}
+
+/// # Errors
+/// The user may not write to the topic, or it does not exist.
+pub(super) fn check_target(console: &Shared, user: &ConsoleUser, topic: &str) -> Result<(), Failure> {
+    // The permission check comes first, so that a denied user does not learn whether the topic exists.
+    console.authorize(&user.caller, Operation::Write, Resource::Topic(topic))?;
+    topics::find(&console.metadata.load(), topic)?;
+    if is_internal_topic(topic) {
+        return Err(Failure::bad_request("only brokers write to internal topics: choose another topic"));
+    }
+    Ok(())
+}
+
+pub(super) async fn send(client: Client, record: ProducerRecord) -> HandlerResult {
     // A producer for each record costs a few requests, and no memory in between.
-    let options = ProducerOptions { delivery_timeout: user.client.options().api_timeout, ..ProducerOptions::default() };
-    let producer = Producer::new(user.client, options);
+    let options = ProducerOptions { delivery_timeout: client.options().api_timeout, ..ProducerOptions::default() };
+    let producer = Producer::new(client, options);
     let acked = producer.send(record).await?.await?;
     Ok(Json(json!({ "partition": acked.partition, "offset": acked.offset })))
 }

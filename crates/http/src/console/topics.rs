@@ -30,6 +30,11 @@ pub(crate) async fn topics(user: ConsoleUser, query: Query) -> HandlerResult {
     Ok(Json(json!({ "topics": shown, "found": found.len() })))
 }
 
+/// Whether the cluster keeps its own state in the topic. Kafka's protocol does not mark the registry's topic.
+pub(super) fn is_internal(name: &str) -> bool {
+    is_internal_topic(name) || name == raftsman_schemas::registry::TOPIC
+}
+
 fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
     let health = topic.partitions.values().map(|partition| PartitionHealth::of(image, topic, partition));
     let (mut under_replicated, mut read_only, mut leaderless, mut moving) = (0, 0, 0, 0);
@@ -39,14 +44,14 @@ fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
         leaderless += usize::from(partition.is_leaderless);
         moving += usize::from(partition.is_moving);
     }
-    let bytes = topic.partitions.keys().filter_map(|index| disks.bytes(&at(topic, *index)));
+    let bytes = topic.partitions.keys().map(|index| disks.bytes(&at(topic, *index)));
     let remote = || topic.partitions.keys().filter_map(|index| remote_log(image, topic, *index));
     json!({
         "name": &*topic.name,
-        "isInternal": is_internal_topic(&topic.name),
+        "isInternal": is_internal(&topic.name),
         "partitions": topic.partitions.len(),
         "replicas": topic.partitions.values().map(|p| p.replicas.len().saturating_sub(p.adding_replicas.len())).max(),
-        "bytes": bytes.reduce(|all, more| all + more),
+        "bytes": bytes.sum::<Option<i64>>(),
         "bucketBytes": remote().map(|log| log.bytes).reduce(u64::saturating_add),
         "isTiered": remote().any(|log| log.usage == RemoteLogUse::Tiered),
         "isMirror": image.read_only_mirror(topic.id).is_some(),

@@ -76,7 +76,7 @@ impl ConsoleUser {
 
 /// A Kafka client for each recent user.
 pub(super) struct Clients {
-    bootstrap: String,
+    pub bootstrap: String,
     options: ClientOptions,
     /// The one that was used last comes first.
     recent: Mutex<VecDeque<Client>>,
@@ -87,7 +87,7 @@ impl Clients {
         Clients { bootstrap, options, recent: Mutex::default() }
     }
 
-    fn of(&self, client_id: String) -> Result<Client, ClientError> {
+    pub fn of(&self, client_id: String) -> Result<Client, ClientError> {
         let mut recent = self.recent.lock();
         let position = recent.iter().position(|client| client.options().client_id == client_id);
         let client = match position.and_then(|position| recent.remove(position)) {

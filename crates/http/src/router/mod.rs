@@ -23,8 +23,8 @@ use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
 use crate::console::response::Failure;
 use crate::console::{
-    Shared, admin, brokers, cluster, groups, integrity, links, page, produce, protect, records, schemas, topics,
-    unknown_request,
+    Shared, admin, brokers, cluster, dead_letters, findings, groups, history, integrity, links, page, produce, protect,
+    records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
 use crate::proxy::Proxy;
@@ -68,6 +68,8 @@ fn data_routes() -> Table {
         ("/login", post(login::log_in), Needs::Nothing),
         ("/logout", post(login::log_out), Needs::Nothing),
         ("/cluster", get(cluster::cluster), Needs::User),
+        ("/health", get(findings::health), Needs::User),
+        ("/history", get(history::history), Needs::User),
         ("/disks", get(brokers::disks), Needs::User),
         ("/broker-settings", get(brokers::settings), Needs::Cluster(DescribeConfigs)),
         ("/moves", get(brokers::moves), Needs::User),
@@ -80,8 +82,11 @@ fn data_routes() -> Table {
         ("/record", get(records::record), Needs::Topic(Read, "topic")),
         ("/record", post(produce::produce), Needs::User),
         ("/record-part", get(records::part), Needs::Topic(Read, "topic")),
+        ("/resend-dead-letter", post(dead_letters::resend), Needs::Topic(Read, "topic")),
         ("/schemas", get(schemas::subjects), Needs::User),
         ("/schema", get(schemas::subject), Needs::User),
+        ("/schema", post(admin::subjects::register), Needs::User),
+        ("/schema-sample", get(schemas::sample_value), Needs::User),
         ("/schema-settings", post(admin::subjects::configure), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),

@@ -26,6 +26,8 @@ const ANONYMOUS: &str = "ANONYMOUS";
 /// `NAME` stands for a topic or group.
 const WALK: &[(&str, &str, u16)] = &[
     ("/cluster", "", 200),
+    ("/health", "", 502),
+    ("/history?topic=NAME", "", 200),
     ("/disks", "", 200),
     ("/broker-settings?id=1", "", 403),
     ("/moves", "", 200),
@@ -38,8 +40,11 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/record?topic=NAME&partition=0&offset=0", "", 403),
     ("/record", r#"{"topic":"NAME"}"#, 403),
     ("/record-part?topic=NAME&partition=0&offset=0&part=value", "", 403),
+    ("/resend-dead-letter?topic=NAME&partition=0&offset=0", "{}", 403),
     ("/schemas?find=NAME", "", 200),
     ("/schema?subject=hidden-NAME", "", 403),
+    ("/schema?subject=hidden-NAME", "{}", 403),
+    ("/schema-sample?subject=hidden-NAME", "", 403),
     ("/schema-settings?subject=hidden-NAME", "{}", 403),
     // The list comes from brokers, and those of this test do not respond.
     ("/groups?topic=NAME", "", 502),

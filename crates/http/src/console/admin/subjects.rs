@@ -1,4 +1,4 @@
-//! Changes a subject's compatibility level. The registry authorizes the change.
+//! Registers schemas and changes a subject's compatibility level. The registry authorizes the changes.
 
 use axum::body::Body;
 use axum::extract::State;
@@ -33,15 +33,36 @@ pub(crate) async fn configure(
         return Err(no_subject(&subject));
     }
     let Change { compatibility } = parse(body).await?;
-    let external = "no broker has schema.registry.listener: change the level in the registry that owns the schemas";
+    call(schemas, "PUT", format!("/config/{}", escape(subject.as_str())), json!({ "compatibility": compatibility }))
+        .await
+}
+
+/// Registers the schema in the body, which has the form of the registry's API. With `check`, only tests its
+/// compatibility. The registry also does that before it registers.
+pub(crate) async fn register(
+    State(console): State<Shared>,
+    user: ConsoleUser,
+    query: Query,
+    body: Body,
+) -> HandlerResult {
+    let schemas = Schemas::of(&console, &user);
+    let subject = Subject::new(query.need("subject")?);
+    schemas.fresh_for(&subject).await?;
+    let prefix = if query.get("check").is_some() { "/compatibility" } else { "" };
+    call(schemas, "POST", format!("{prefix}/subjects/{}/versions", escape(subject.as_str())), parse(body).await?).await
+}
+
+async fn call(schemas: Schemas<'_>, method: &str, path: String, body: Value) -> HandlerResult {
+    let external = "no broker has schema.registry.listener: set it, or use the registry that owns the schemas";
     let service = schemas.source.writer().ok_or_else(|| Failure::new(StatusCode::CONFLICT, external))?;
     let request = RestRequest {
-        method: "PUT".to_owned(),
-        path: format!("/config/{}", escape(subject.as_str())),
-        body: json!({ "compatibility": compatibility }).to_string().into(),
+        method: method.to_owned(),
+        path,
+        query: "verbose=true".to_owned(),
+        body: body.to_string().into(),
         ..RestRequest::default()
     };
-    let response = service.serve(&user.caller, request).await;
+    let response = service.serve(schemas.caller, request).await;
     let reply: Value = serde_json::from_str(&response.body).unwrap_or_default();
     match StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY) {
         StatusCode::OK => Ok(Json(reply)),

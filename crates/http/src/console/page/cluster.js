@@ -1,8 +1,10 @@
 // The cluster at a glance, and single brokers.
 
 import { copy, h } from './dom.js';
+import { followHealth } from './findings.js';
 import { bytes, duration, number, plural, time } from './format.js';
-import { followIntegrity, integritySection, integrityVerdict } from './integrity.js';
+import { followHistory } from './history.js';
+import { followIntegrity, integritySection } from './integrity.js';
 import { live, now, onChange } from './live.js';
 import { bar, fact, link, loading, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
@@ -19,21 +21,17 @@ export function cluster(page) {
   page.every(2000, async () => {
     moves = live.cluster?.moving === 0 ? [] : (await ask('moves', {}, { signal: page.signal })).moves;
   });
-  let brokenLinks = [];
-  page.every(2000, async () => {
-    const links = live.cluster?.hasLinks ? (await ask('links', {}, { signal: page.signal })).links : [];
-    brokenLinks = links.filter(({ problems }) => problems.length).map(({ name }) => name);
-  });
-  const integrity = followIntegrity(page);
-  const ticking = setInterval(() => live.cluster?.brokers.some(broker => broker.state === 'down') && page.redraw(), 1000);
-  page.signal.addEventListener('abort', () => clearInterval(ticking));
+  const headline = followHealth(page);
+  const history = followHistory(page, {});
   return () => {
     const state = live.cluster;
     // The notice above says what is wrong.
     if (!state) return live.lostAt ? null : loading();
     return [
-      headline({ ...state, brokenLinks, integrity }),
+      headline(facts(state)),
+      !live.lostAt && stale(page),
       h('section', { 'aria-label': 'Brokers' }, brokerTable(state, disks), legend(state)),
+      history(),
       moves.length > 0 && h('section', {}, h('h2', {}, 'Ongoing reassignments'), moveList(moves, state.moving)),
       h('div.columns', {},
         h('section', {}, h('h2', {}, 'Latest events'), eventList(state)),
@@ -42,51 +40,13 @@ export function cluster(page) {
   };
 }
 
-// The most important thing first: how the cluster is, and what that means for clients.
-function verdict(state) {
-  const down = state.brokers.filter(broker => broker.state === 'down');
-  const names = state.troubled.slice(0, 3).map(({ topic }, i) => [i > 0 && ', ', h('a', { href: link('topics', topic) }, topic)]);
-  const more = state.troubled.length > 3 && ' and others';
-  const who = down.length === 1 ? `Broker ${down[0].id} is down` : `Brokers ${down.map(broker => broker.id).join(' and ')} are down`;
-  if (state.leaderless > 0) {
-    return ['bad', down.length ? who : `${plural(state.leaderless, 'partition')} offline`,
-      [`${plural(state.leaderless, 'partition')} can be neither read nor written until a broker with their records is back: `, names, more, '.']];
-  }
-  const integrity = integrityVerdict(state.integrity);
-  if (integrity?.[0] === 'bad') return integrity;
-  if (state.readOnly > 0) {
-    return ['bad', down.length ? who : 'Too few replicas in sync',
-      [`${plural(state.readOnly, 'partition')} can be read, but reject writes with acks=all: `, names, more, '.']];
-  }
-  if (down.length) {
-    const missing = state.underReplicated ? ` ${plural(state.underReplicated, 'partition has', 'partitions have')} an out-of-sync replica.` : '';
-    return ['warn', who, `Clients can read and write everything.${missing}`];
-  }
-  const slow = state.brokers.find(broker => broker.demotionReason);
-  if (slow) return ['warn', `Broker ${slow.id} is slow`, [demotion(slow), ' Clients can read and write everything.']];
-  if (state.underReplicated > 0) {
-    return ['warn', 'Replicas are catching up', `${plural(state.underReplicated, 'partition is', 'partitions are')} under-replicated. Clients can read and write everything.`];
-  }
-  if (integrity) return integrity;
-  if (state.brokenLinks.length) {
-    return ['warn', 'A cluster link needs attention', ['Mirror topics may be out of date: ', h('a', { href: '#/links' }, state.brokenLinks.join(', ')), '.']];
-  }
-  if (state.moving > 0) return ['good', 'Partitions are moving', 'All other replicas are in sync. Clients can read and write everything.'];
-  return ['good', 'All is well', 'Every replica is in sync.'];
-}
-
 const demotion = broker => `It is demoted because ${broker.demotionReason}. It leads ${plural(broker.leaders, 'partition')}, and ${number(broker.behind)} of its replicas are outside the ISR.`;
 
-function headline(state) {
-  const [tone, title, meaning] = verdict(state);
+function facts(state) {
   const down = state.brokers.filter(broker => broker.state === 'down').length;
-  return h('header.headline', {},
-    h('h1', { class: tone, 'aria-live': 'polite' }, title),
-    h('p', {}, meaning),
-    h('dl.facts', {},
-      fact('Brokers', down ? `${state.brokers.length - down} of ${state.brokers.length} up` : number(state.brokers.length)), fact('Topics', number(state.topics), '#/topics'),
-      fact('Partitions', number(state.partitions)), fact('Controller', state.controller === null ? 'none' : `Node ${state.controller}`),
-      state.kafka && fact('Protocol', `Kafka ${state.kafka.split('-')[0]}`)));
+  return [fact('Brokers', down ? `${state.brokers.length - down} of ${state.brokers.length} up` : number(state.brokers.length)), fact('Topics', number(state.topics), '#/topics'),
+    fact('Partitions', number(state.partitions)), fact('Controller', !state.inContact ? 'unknown' : state.controller === null ? 'none' : `Node ${state.controller}`),
+    state.kafka && fact('Protocol', `Kafka ${state.kafka.split('-')[0]}`)];
 }
 
 function brokerTable(state, disks) {
@@ -135,7 +95,7 @@ const legend = state => state.brokers.some(broker => broker.replicas > 0) && h('
   h('span.lead', {}, 'leads'), h('span.sync', {}, 'in sync'), state.moving > 0 && h('span.copy-to', {}, 'being copied'), h('span.behind', {}, 'behind or down'));
 
 function disk(directories) {
-  if (!directories?.length) return '';
+  if (!directories?.some(directory => !directory.isOffline)) return '–';
   const sum = name => directories.reduce((all, directory) => all + (directory[name] ?? 0), 0);
   const [total, free] = [sum('total'), sum('free')];
   if (!total) return bytes(sum('bytes'));
@@ -147,7 +107,7 @@ function moveList(moves, all) {
   const row = ({ topic, partition, adding, removing }) => h('li', { 'data-key': `${topic}-${partition}` },
     h('a.mono', { href: link('topics', topic, 'partitions') }, `${topic}-${partition}`),
     h('span', {}, adding.map(({ broker, bytes: there, of }) => h('span.move', {}, `to broker ${broker} `, bar(there ?? 0, of),
-      h('span.num', {}, of ? `${Math.min(100, Math.floor(100 * (there ?? 0) / of))} %` : ''))),
+      h('span.num', {}, there === null || of === null ? 'unknown' : of > 0 && `${Math.min(100, Math.floor(100 * there / of))} %`))),
     removing.length > 0 && h('span.soft', {}, ` leaves broker ${removing.join(', ')}`)));
   return [h('ul.moves', {}, moves.map(row)), all > moves.length && h('p.soft', {}, `and ${plural(all - moves.length, 'partition')} more`)];
 }

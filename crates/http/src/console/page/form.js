@@ -9,7 +9,7 @@ import { sentence } from './pieces.js';
  * @typedef {object} Form
  * @property {string} title
  * @property {string} [about] The name of what is changed.
- * @property {string} verb The text of the button.
+ * @property {string | ((values: Values) => string)} verb The text of the button.
  * @property {boolean} [isDangerous]
  * @property {Values} [initial]
  * @property {(values: Values) => unknown} fields Called again after each input.
@@ -21,7 +21,7 @@ import { sentence } from './pieces.js';
 // Any broker may answer a page, and some learn of a change a moment later.
 const SETTLING_MS = 500;
 
-/** @type {() => { mayWrite?: boolean, user?: string, brokers?: { state: string }[] }} */
+/** @type {() => { mayWrite?: boolean, user?: string, seen?: number, partitions?: number, brokers?: { state: string }[] }} */
 export const clusterNow = () => live.cluster ?? {};
 
 /**
@@ -43,7 +43,8 @@ export function openForm(page, { title, about, verb, isDangerous, initial, field
     h('div.fields', {}, fields(values)),
     h('p.stale', { role: 'alert', hidden: !problem }, problem),
     h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, isBusy ? 'Close' : 'Cancel'),
-      h('button.primary', { class: isDangerous && 'danger', disabled: isBusy || isReady?.(values) === false }, verb)));
+      h('button.primary', { class: isDangerous && 'danger', disabled: isBusy || isReady?.(values) === false },
+        typeof verb === 'string' ? verb : verb(values))));
 
   /** @param {{ target: HTMLInputElement }} event */
   function oninput({ target }) {
@@ -71,7 +72,7 @@ export function openForm(page, { title, about, verb, isDangerous, initial, field
     }
     isBusy = false;
     draw();
-    if (problem) form.querySelector('footer').scrollIntoView({ block: 'nearest' });
+    if (dialog.open) form.querySelector('footer').scrollIntoView({ block: 'nearest' });
   }
 
   const form = h('form.change', { oninput, onsubmit });

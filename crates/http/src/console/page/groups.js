@@ -2,8 +2,10 @@
 
 import { h } from './dom.js';
 import { action } from './form.js';
-import { duration, number, plural } from './format.js';
+import { number, plural } from './format.js';
 import { deleteGroup, resetOffsets } from './group-forms.js';
+import { followHistory } from './history.js';
+import { ageText, lagCaveats, lagSentence, lagText, trendSentence, trendState, waitingSection } from './lag.js';
 import { bar, empty, link, loading, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
 
@@ -19,10 +21,10 @@ export function groups(page) {
     const rows = answer.groups.filter(group => group.name.toLowerCase().includes(find.trim().toLowerCase()));
     return [
       h('header.headline.row', {}, h('h1', {}, 'Groups'), h('p', {}, plural(answer.found, 'group'))),
-      stale(page),
+      stale(page), incomplete(answer),
       h('div.toolbar', {}, searchField('Filter by name', find, value => page.go({ ...page.parameters, find: value }))),
       rows.length ? groupTable(page, rows) : find ? empty('No group has such a name', 'The filter matches substrings and ignores case.')
-        : empty('There are no groups yet', 'A group appears here with its first member or committed offset.'),
+        : !answer.isIncomplete && empty('There are no groups yet', 'A group appears here with its first member or committed offset.'),
       answer.found > answer.groups.length && h('p.soft', {}, `The first ${number(answer.groups.length)} of ${number(answer.found)} are shown: type a part of a name.`),
     ];
   };
@@ -35,20 +37,24 @@ const WORDS = { Stable: 'stable', Empty: 'no members', Dead: 'gone', PreparingRe
 const kindOf = kind => kind !== 'consumer' && h('span.tag', {}, kind);
 const stateOf = state => h('span', { class: `state ${STATES[state] ?? ''}` }, WORDS[state] ?? state.toLowerCase());
 
-// For how long the first unread record has been there.
-const waiting = ({ lag, age }) => lag && age !== null && age !== undefined ? duration(age) : '–';
+export const incomplete = ({ isIncomplete }) => isIncomplete && h('p.stale', {}, 'Groups may be missing from this list: a coordinator is unavailable, or there are too many groups.');
+
+const size = ({ minLag, maxLag }) => maxLag ?? minLag;
+// An unknown lag may be the highest.
+const rank = ({ maxLag }) => maxLag ?? Number.MAX_VALUE;
 
 export function groupTable(page, groups) {
-  const most = Math.max(...groups.map(group => group.lag ?? 0));
-  const rows = sorted(groups, page, '-lag', { name: group => group.name, lag: group => group.lag, members: group => group.members, age: group => group.age });
+  const most = Math.max(...groups.map(size));
+  const rows = sorted(groups, page, '-lag', { name: group => group.name, lag: rank, members: group => group.members, age: group => group.age });
   const row = group => h('tr', { 'data-key': group.name, 'data-row': true },
     h('th', { scope: 'row' }, h('a.mono.whole', { href: link('groups', group.name) }, group.name || '(no name)'), kindOf(group.kind)),
     h('td', {}, stateOf(group.state)),
+    h('td', {}, trendState(group)),
     h('td.num.wide', {}, number(group.members)),
     h('td.wide.mono.names', {}, (group.topics ?? []).join(', ')),
-    h('td.num', { 'data-label': 'time lag' }, waiting(group)),
-    h('td.num.size', { 'data-label': 'behind' }, bar(group.lag ?? 0, most, 'warn'), h('span', {}, number(group.lag))));
-  return h('table.groups', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), h('th', { scope: 'col' }, 'State'),
+    h('td.num', { 'data-label': 'time lag' }, ageText(group)),
+    h('td.num.size.lag', { 'data-label': 'behind' }, group.maxLag !== null && bar(size(group), most, 'warn'), h('span', {}, lagText(group))));
+  return h('table.groups', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), h('th', { scope: 'col' }, 'State'), h('th', { scope: 'col' }, 'Trend'),
     sortable(page, 'members', 'Members', { class: 'num wide' }, true), h('th.wide', { scope: 'col' }, 'Reads'), sortable(page, 'age', 'Time lag', { class: 'num' }, true), sortable(page, 'lag', 'Consumer lag', { class: 'num' }, true))),
   h('tbody', {}, rows.map(row)));
 }
@@ -56,20 +62,22 @@ export function groupTable(page, groups) {
 export function group(page, name) {
   page.title(name);
   let state = null;
+  const history = followHistory(page, { group: name });
   page.every(2000, async () => { state = await ask('group', { name }, { signal: page.signal }); });
   return () => {
     if (!state || page.failure?.status === 404) return page.failure ? trouble(page.failure) : loading();
-    const lag = state.partitions.reduce((all, partition) => all + (partition.lag ?? 0), 0);
-    const ages = state.partitions.map(partition => partition.age).filter(age => age !== null && age !== undefined);
-    const behind = lag === 0 ? 'The group has no lag.' : `${plural(lag, 'record')} not read yet${ages.length ? `; the oldest came ${duration(Math.max(...ages))} ago` : ''}.`;
     return [
       h('header.headline.topic', {},
         h('p.crumb', {}, h('a', { href: '#/groups' }, 'Groups')),
         h('h1.mono', {}, state.name, kindOf(state.kind)),
-        h('p', {}, behind, ' ', stateOf(state.state)),
+        h('p', {}, page.failure ? 'The current lag is unknown.' : lagSentence(state), ' ', stateOf(state.state)),
+        !page.failure && trendSentence(state),
         h('div.actions', {}, action('Delete the group', () => deleteGroup(page, state), 'danger'),
           action('Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),
+      lagCaveats(state),
+      history(),
+      waitingSection(state),
       h('section', {}, h('h2', {}, 'Partitions'), state.partitions.length ? partitionTable(page, state) : h('p.soft', {}, 'The group has no assignments or committed offsets.')),
       h('section', {}, h('h2', {}, 'Members'), state.members.length ? memberTable(state) : h('p.soft', {}, 'The group has no active members. The offsets stay until they expire.'),
         h('p.soft', {}, `Broker ${state.coordinator} coordinates this group${state.assignor ? `, which shares its partitions by “${state.assignor}”` : ''}.`)),
@@ -82,8 +90,8 @@ const short = ({ name, kind }, client) => kind === 'streams' && client.startsWit
   ? client.slice(name.length + 1).replace(/^([0-9a-f]{8})(-[0-9a-f]{4}){3}-[0-9a-f]{12}/, '$1').replace(/-consumer$/, '') : client;
 
 function partitionTable(page, state) {
-  const most = Math.max(...state.partitions.map(partition => partition.lag ?? 0));
-  const rows = sorted(state.partitions, page, 'partition', { partition: p => `${p.topic}-${p.partition}`, lag: p => p.lag, age: p => p.age });
+  const most = Math.max(...state.partitions.map(size));
+  const rows = sorted(state.partitions, page, 'partition', { partition: p => `${p.topic}-${p.partition}`, lag: rank, age: p => p.age });
   const name = at => state.members[at].instance ?? short(state, state.members[at].client);
   // Members of a share group read the same partitions.
   const readers = members => members.length === 0 ? h('span.none', {}, 'nobody') : members.length > 2 ? plural(members.length, 'member') : members.map(name).join(', ');
@@ -92,8 +100,8 @@ function partitionTable(page, state) {
     h('td.num', { 'data-label': state.kind === 'share' ? 'finished' : 'committed' }, number(at.committed)),
     h('td.num', { 'data-label': 'end' }, number(at.end)),
     h('td.wide', {}, readers(at.members)),
-    h('td.num', { 'data-label': 'time lag' }, waiting(at)),
-    h('td.num.size', { 'data-label': 'behind' }, bar(at.lag ?? 0, most, 'warn'), h('span', {}, number(at.lag))));
+    h('td.num', { 'data-label': 'time lag' }, ageText(at)),
+    h('td.num.size.lag', { 'data-label': 'behind' }, at.maxLag !== null && bar(size(at), most, 'warn'), h('span', {}, lagText(at))));
   return h('table.partitions', {}, h('thead', {}, h('tr', {}, sortable(page, 'partition', 'Partition', { class: 'grow' }), h('th.num', { scope: 'col' }, state.kind === 'share' ? 'Start offset' : 'Committed'), h('th.num', { scope: 'col' }, 'End'),
     h('th.wide', { scope: 'col' }, 'Read by'), sortable(page, 'age', 'Time lag', { class: 'num' }, true), sortable(page, 'lag', 'Consumer lag', { class: 'num' }, true))),
   h('tbody', {}, rows.map(row)));

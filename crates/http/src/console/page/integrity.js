@@ -2,7 +2,7 @@
 
 import { h } from './dom.js';
 import { bytes, duration, number, plural } from './format.js';
-import { fact, link } from './pieces.js';
+import { fact } from './pieces.js';
 import { ask } from './server.js';
 
 /**
@@ -24,24 +24,6 @@ export function followIntegrity(page) {
     brokers.splice(0, brokers.length, ...answer.brokers);
   });
   return brokers;
-}
-
-/** @param {Integrity[]} brokers */
-const brokerLinks = brokers => brokers.map(({ broker }, i) => [i > 0 && ', ', h('a', { href: link('brokers', broker) }, `broker ${broker}`)]);
-
-/**
- * The tone, title and explanation of the cluster's headline, if there is something to report.
- * @param {Integrity[]} brokers
- */
-export function integrityVerdict(brokers) {
-  const lost = brokers.filter(({ ranges }) => ranges.some(range => range.isUnrecoverable));
-  if (lost.length) return ['bad', 'Some records have no intact copy', ['Consumers stop at these records until they are skipped. See ', brokerLinks(lost), '.']];
-  const corrupt = brokers.filter(({ ranges }) => ranges.length);
-  if (corrupt.length) return ['warn', 'Corrupt records await repair', ['See ', brokerLinks(corrupt), '.']];
-  const silent = brokers.filter(({ unknown }) => unknown === 'silent');
-  if (silent.length) return ['warn', 'Corruption is unknown', ['There is no response from ', brokerLinks(silent), '.']];
-  const overdue = brokers.filter(({ scrub }) => scrub?.isOverdue);
-  return overdue.length ? ['warn', 'A scrub is overdue', ['Corruption may go unnoticed on ', brokerLinks(overdue), '.']] : null;
 }
 
 /** @param {Scrub} scrub */

@@ -3,6 +3,7 @@
 import { h, showDialog, toast, update } from './dom.js';
 import { draftOf, FORMATS, headerLines, headersOf, payloadOf } from './draft.js';
 import { beside, field } from './form.js';
+import { indented } from './payload.js';
 import { link, sentence } from './pieces.js';
 import { ask } from './server.js';
 
@@ -35,7 +36,11 @@ export function openProduce(page, topic, partitions, original) {
   offerSubjects(form, topic, original).then(refresh);
 }
 
-const partitionOptions = count => [h('option', { value: '' }, 'Chosen by the key'), Array.from({ length: count }, (_, index) => h('option', { value: index }, index))];
+const HASHES = { murmur2: 'Java', crc32: 'librdkafka', fnv1a: 'Sarama' };
+
+const partitionOptions = count => [h('option', { value: '' }, 'By key, like the topic’s latest records'),
+  Object.entries(HASHES).map(([value, client]) => h('option', { value }, `By key, like ${client} (${value})`)),
+  Array.from({ length: count }, (_, index) => h('option', { value: index }, index))];
 
 function editor(title, { format, text, label, isLocked }, rows) {
   const formats = { ...label && { original: label }, ...!isLocked && FORMATS };
@@ -80,7 +85,7 @@ async function offerTopics(form, source, original) {
   const find = topic.value.trim();
   const offer = count => {
     update(partition, partitionOptions(count));
-    partition.value = find === source ? original.partition : '';
+    partition.value = find === source ? original.partition : find === original.origin?.topic && original.origin.partition < count ? original.origin.partition : '';
   };
   offer(find === source ? original.partition + 1 : 0);
   try {
@@ -99,7 +104,24 @@ function schemaFields(title) {
   return h('div.pair', { hidden: true },
     field(`${title}’s subject`, input('subject', { list: 'subjects' }),
       'Its latest schema encodes your JSON.'),
-    field('Message', input('message', { placeholder: 'The first' }), 'Only for Protobuf.'));
+    field('Message', input('message', { placeholder: 'The first' }), 'Only for Protobuf.'),
+    h('button', { type: 'button', 'aria-label': `Insert a sample ${title.toLowerCase()}`, onclick: event => insertSample(event.target.form, title) }, 'Insert a sample'));
+}
+
+async function insertSample(form, title) {
+  const { subject, message } = entered(form, title);
+  const editor = form.elements[title.toLowerCase()];
+  form.querySelector('.stale').hidden = true;
+  try {
+    if (!subject) throw new Error('choose a subject first');
+    const { text, problem } = await ask('schema-sample', { subject, message: message.trim() });
+    editor.value = editor.rows ? indented(text) : text;
+    editor.rows &&= Math.max(editor.rows, Math.min(14, editor.value.split('\n').length));
+    editor.dispatchEvent(new Event('input', { bubbles: true }));
+    if (problem) throw new Error(`edit the sample before you write it: ${problem}`);
+  } catch (error) {
+    report(form, error);
+  }
 }
 
 // Chooses the topic's own subjects, and suggests the others.
@@ -130,7 +152,7 @@ function request(form, source, drafts, original) {
   };
   return { topic: topic?.value.trim() ?? source, key: payload('Key', key.value === ''), value: payload('Value', tombstone.checked),
     headers: headersOf(headers.value, original?.headers ?? []),
-    partition: partition.value === '' ? null : Number(partition.value),
+    ...(/^\d+$/.test(partition.value) ? { partition: Number(partition.value) } : { partitioner: partition.value || 'auto' }),
     original: original && { topic: source, partition: original.partition, offset: original.offset } };
 }
 
@@ -143,7 +165,7 @@ async function send(form, makeRequest, dialog, page, topic) {
     const written = await ask('record', {}, { body });
     dialog.close();
     const place = written.offset === null ? '' : `?record=${written.partition}:${written.offset}`;
-    toast('Written to partition ', written.partition, ' ', h('a', { href: `${link('topics', body.topic)}${place}` }, 'Show it'));
+    toast('Written to partition ', written.partition, written.partitioner && `, chosen like ${HASHES[written.partitioner]}`, ' ', h('a', { href: `${link('topics', body.topic)}${place}` }, 'Show it'));
     if (body.topic === topic) page.onWritten?.();
   } catch (error) {
     report(form, error);

@@ -3,8 +3,9 @@
 import { copy, download, h, toast } from './dom.js';
 import { action } from './form.js';
 import { bytes, plural, stamp, zone } from './format.js';
-import { asText, FORMS, formsOf, headerText, missing, PRIMITIVES, show, sourceOf } from './payload.js';
-import { sentence } from './pieces.js';
+import { headerValue } from './headers.js';
+import { asText, FORMS, formsOf, missing, PRIMITIVES, show, sourceOf } from './payload.js';
+import { link, sentence } from './pieces.js';
 import { openProduce } from './produce.js';
 import { formatOf, versionLink } from './schemas.js';
 import { ask } from './server.js';
@@ -52,7 +53,7 @@ function content(page, topic, record, chosen) {
   const size = (record.key?.size ?? 0) + (record.value?.size ?? 0);
   const place = { topic, partition: record.partition, offset: record.offset, ...formats(page) };
   const header = ([name, value], part) => h('div', {}, h('dt.mono', {}, name), h('dd.mono', {},
-    value ? headerText(value) : h('span.none', {}, 'null'),
+    value ? headerValue(name, value) : h('span.none', {}, 'null'),
     value && missing(value) > 0 && [rest(value), saveButton({ ...place, part })]));
   return [
     record.isAborted && h('p.stale', {}, 'Its transaction was aborted. Consumers with read_committed never get it.'),
@@ -61,13 +62,19 @@ function content(page, topic, record, chosen) {
     h('dl.small', {},
       h('dt', {}, record.isAppendTime ? 'Written' : 'Created'), h('dd', {}, stamp(record.time), h('span.soft', {}, ` ${zone()}`)),
       zone() !== 'UTC' && [h('dt', {}, ''), h('dd', {}, stamp(record.time, true), h('span.soft', {}, ' UTC'))],
+      record.origin && [h('dt', {}, 'Failed in'), h('dd', {}, originLink(record.origin))],
       h('dt', {}, 'Size'), h('dd', {}, bytes(size), record.epoch >= 0 && h('span.soft', {}, `, leader epoch ${record.epoch}`))),
     payload(page, 'Key', record.key, { ...place, part: 'key' }, chosen, 'no key'),
     payload(page, 'Value', record.value, { ...place, part: 'value' }, chosen,
-      'This record is a tombstone: it deletes its key from a compacted topic.'),
+      record.origin ? 'This dead letter has no value.' : 'This record is a tombstone: it deletes its key from a compacted topic.'),
     record.headers.length > 0 && h('section', {}, h('h3', {}, 'Headers'),
       h('dl.headers', {}, record.headers.map(header))),
   ];
+}
+
+function originLink({ topic, partition, offset }) {
+  const record = offset === null ? '' : `&start=offset&offset=${offset}&record=${partition}:${offset}`;
+  return h('a', { href: `${link('topics', topic)}?partition=${partition}${record}` }, `${topic}-${partition}`, offset !== null && `, offset ${offset}`);
 }
 
 function payload(page, title, value, place, chosen, none) {

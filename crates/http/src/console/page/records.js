@@ -1,6 +1,7 @@
 // Records of a topic: a list that grows while the node searches, and the chosen record beside it.
 
 import { cell, measure, openColumns } from './columns.js';
+import { Selection } from './dead-letters.js';
 import { h } from './dom.js';
 import { openExport } from './export.js';
 import { bytes, number, plural, stamp, time, times, zone } from './format.js';
@@ -84,6 +85,7 @@ export function recordsTab(page, topic) {
   let asked = null;
   let partitions = 0;
   const detail = openRecord(page, topic);
+  const selection = new Selection(page, topic);
   const wanted = () => Object.fromEntries(SEARCHED.map(name => [name, page.parameters[name]]));
 
   const restart = () => {
@@ -112,7 +114,7 @@ export function recordsTab(page, topic) {
       toolbar(page, partitions, choose),
       fieldBar(page, search, choose),
       search ? status(search, again, choose) : h('p.status', {}, page.parameters.start === 'time' ? 'Choose a time to start there.' : 'Type an offset to start there.'),
-      h('div', { class: opened ? 'split' : '' }, h('div.list', {}, search && list(page, search, choose)), opened));
+      h('div', { class: opened ? 'split' : '' }, h('div.list', {}, search && list(page, search, choose, selection)), opened));
   };
 }
 
@@ -186,9 +188,9 @@ function status(search, again, choose) {
   ];
 }
 
-function list(page, search, choose) {
+function list(page, search, choose, selection) {
   const { records, isRunning, isDone, isLive, isFiltered } = search;
-  if (!records.length) return isRunning || search.failure ? null : nothing(search);
+  if (!records.length) return isRunning || search.failure || search.failures?.length ? null : nothing(search);
   // The date is left out while it is today's.
   const isToday = record => new Date(record.time).toDateString() === new Date().toDateString();
   const withDate = !records.every(isToday);
@@ -198,22 +200,23 @@ function list(page, search, choose) {
   const row = record => {
     const key = keyOf(record);
     const isOpen = page.parameters.record === key;
-    return h('li', { 'data-key': key, 'data-row': true },
+    return h('li', { 'data-key': key, 'data-row': true }, selection.box(record),
       h('button', { type: 'button', class: isOpen ? 'open' : '', 'aria-expanded': String(isOpen), onclick: () => choose({ record: key }, !page.parameters.record),
         onfocus: () => { if (page.parameters.record && !isOpen && matchMedia('(min-width: 1000px)').matches) choose({ record: key }); } },
       h('span.when', {}, time(record.time, { withDate })),
       h('span.place.num', {}, h('span.hidden', {}, 'partition '), record.partition, h('span.soft', {}, ':'), h('span.hidden', {}, ' offset '), record.offset),
       h('span.key.mono', {}, record.key ? brief(record.key) : h('span.none', {}, 'no key')),
       h('span.value.mono', {},
-        record.isAborted && h('span.tag.bad', {}, 'aborted'), record.isHeldBack && h('span.tag.warn', {}, 'held back'),
-        record.value || record.columns.some(Boolean) ? value(record) : h('span.none', {}, 'tombstone'))));
+        selection.tag(record), record.isAborted && h('span.tag.bad', {}, 'aborted'), record.isHeldBack && h('span.tag.warn', {}, 'held back'),
+        record.value || record.columns.some(Boolean) ? value(record) : h('span.none', {}, record.origin ? 'no value' : 'tombstone'))));
   };
   return [
+    selection.bar(records),
     h('div', { class: columns.length > 0 ? 'tabular' : records.some(({ key }) => (key?.decoded ?? key)?.size > 32) && 'long-keys', share: columns.reduce((sum, { share }) => sum + share + 3, 0) },
       h('div.columnheads', { class: withDate ? 'dated' : '', 'aria-hidden': 'true' }, h('span', {}, `Time, ${times.inUtc ? 'UTC' : zone()}`), h('span', {}, 'Partition:offset'), h('span', {}, 'Key'),
         h('span.value', {}, columns.length ? search.columns.map((name, index) => h('span.cell', { ...columns[index], title: name }, name)) : 'Value')),
       h('ol.rows', { class: withDate ? 'dated' : '' }, records.map(row))),
-    !isLive && (isRunning ? h('p.soft', {}, 'Loading more') : isDone ? !isFiltered && h('p.soft', {}, records.length === 1 ? 'That is the only record.' : `That is all: ${number(records.length)} records.`)
+    !isLive && (isRunning ? h('p.soft', {}, 'Loading more') : isDone ? !isFiltered && !search.failures.length && h('p.soft', {}, records.length === 1 ? 'That is the only record.' : `That is all: ${number(records.length)} records.`)
       : h('p', {}, h('button', { type: 'button', onclick: () => search.more() }, 'Show more'))),
   ];
 }

@@ -7,6 +7,7 @@ import { number, plural } from './format.js';
 import { follow } from './loading.js';
 import { coloured, indented, isJson } from './payload.js';
 import { empty, link, loading, searchField, sentence, stale, table, trouble } from './pieces.js';
+import { FORMATS, registerSchema } from './schema-form.js';
 import { ask } from './server.js';
 
 /**
@@ -25,8 +26,6 @@ import { ask } from './server.js';
  * @typedef {import('./loading.js').Page} Page
  */
 
-/** @type {Record<string, string>} */
-const FORMATS = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
 const LEVELS = [...['BACKWARD', 'FORWARD', 'FULL'].flatMap(level => [level, `${level}_TRANSITIVE`]), 'NONE'];
 // Unchanged lines that are shown before and after a change.
 const CONTEXT = 8;
@@ -51,7 +50,8 @@ export function schemas(page) {
     const { subjects, found } = list;
     return [
       h('header.headline.row', {}, h('h1', {}, 'Schemas'), h('p', {}, plural(found, 'subject'))),
-      h('div.toolbar', {}, searchField('Filter by name', find, (/** @type {string} */ find) => choose({ find }))),
+      h('div.toolbar', {}, searchField('Filter by name', find, (/** @type {string} */ find) => choose({ find })),
+        h('div.actions', {}, action('Register a schema', () => registerSchema(page), 'primary'))),
       stale({ failure }),
       found > 0 ? subjectTable(subjects) : noSubjects(find),
       found > subjects.length && h('p.soft', {}, `The first ${number(subjects.length)} are listed: filter by name.`),
@@ -134,7 +134,8 @@ function toolbar(page, { versions, shown, other, compatibility }, choose) {
     select('version', 'Version', shown),
     versions.length > 1 && select('compare', 'Compare with', other, h('option', { value: '' }, 'Compare with…')),
     h('button.quiet', { type: 'button', onclick: () => copy(shown.text, 'Schema copied') }, 'Copy'),
-    action('Change compatibility', () => changeLevel(page, shown.subject, compatibility), 'quiet'));
+    action('Change compatibility', () => changeLevel(page, shown.subject, compatibility), 'quiet'),
+    h('div.actions', {}, action('Register a new version', () => registerSchema(page, shown), 'primary')));
 }
 
 /** @type {(page: Page, subject: string, compatibility: string) => void} */

@@ -4,7 +4,8 @@ import { aclList } from './acls.js';
 import { h } from './dom.js';
 import { action } from './form.js';
 import { bytes, number, plural } from './format.js';
-import { groupTable } from './groups.js';
+import { groupTable, incomplete } from './groups.js';
+import { followHistory } from './history.js';
 import { live } from './live.js';
 import { bar, empty, link, loading, replicas, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { openProduce } from './produce.js';
@@ -75,12 +76,22 @@ function topicTable(page, rows) {
   h('tbody', {}, rows.map(row)));
 }
 
-const total = (state, offset) => state.partitionList.reduce((sum, partition) => sum + (partition[offset] ?? 0), 0);
+// NaN if an offset is unknown.
+const total = (state, offset) => state.partitionList.reduce((sum, partition) => sum + (partition[offset] ?? NaN), 0);
 
-const sizes = state => state.bucketBytes === null ? [bytes(state.bytes)]
+const count = ({ first, end }) => first === null || end === null ? null : end - first;
+
+function recordCount({ partitionList }) {
+  const known = partitionList.map(count).filter(records => records !== null);
+  const sum = known.reduce((all, records) => all + records, 0);
+  if (known.length === partitionList.length) return `about ${plural(sum, 'record')}`;
+  return sum > 0 ? `about ${plural(sum, 'record')} in ${number(known.length)} of the partitions` : 'an unknown number of records';
+}
+
+const sizes = state => state.bucketBytes === null ? [state.bytes === null ? 'size unknown' : bytes(state.bytes)]
   : [`${bytes(state.bytes)} on disk`, `${bytes(state.bucketBytes)} ${state.isTiered ? 'in object storage' : 'backed up'}`];
 
-const TABS = { records: 'Records', partitions: 'Partitions', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
+const TABS = { records: 'Records', partitions: 'Partitions', history: 'History', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
 
 export function topic(page, name, chosen = 'records') {
   page.title(name);
@@ -93,12 +104,12 @@ export function topic(page, name, chosen = 'records') {
     rate = before ? Math.max(0, written) * 1000 / (asked - before.asked) : null;
     state.asked = asked;
   });
-  const tab = { records: recordsTab, partitions: partitionsTab, settings: settingsTab, groups: groupsTab, acls: aclList }[chosen];
+  const tab = { records: recordsTab, partitions: partitionsTab, history: historyTab, settings: settingsTab, groups: groupsTab, acls: aclList }[chosen];
   const render = tab?.(page, name);
   return () => {
     if (!tab) return trouble({ status: 404, message: `Topics have no tab “${chosen}”` });
     if (page.failure?.status === 404) return trouble(page.failure);
-    const parts = state && [plural(state.partitions, 'partition'), plural(state.replicas, 'replica'), `about ${plural(total(state, 'end') - total(state, 'first'), 'record')}`,
+    const parts = state && [plural(state.partitions, 'partition'), plural(state.replicas, 'replica'), recordCount(state),
       rate > 0 && `${rate < 10 ? rate.toFixed(1) : number(Math.round(rate))} more each second`, ...sizes(state)];
     return [
       h('header.headline.topic', {},
@@ -122,14 +133,14 @@ function partitionsTab(page) {
     if (!state) return page.failure ? trouble(page.failure) : loading();
     const largest = Math.max(...state.partitionList.map(partition => partition.bytes ?? 0));
     const rows = sorted(state.partitionList, page, 'index', { index: p => p.index, leader: p => p.leader, size: p => p.bytes,
-      records: p => p.end === null ? null : p.end - p.first });
+      records: count });
     const row = partition => h('tr', { 'data-key': partition.index, 'data-row': true },
       h('th.num', { scope: 'row', 'data-label': 'Partition' }, h('a.whole', { href: `${link('topics', state.name)}?partition=${partition.index}` }, partition.index)),
       h('td', {}, replicas(partition), partition.leader === null && h('span.state.bad', {}, 'offline'),
         partition.isReadOnly && h('span.state.bad', {}, 'rejects writes')),
       h('td.num.wide', {}, number(partition.first)),
       h('td.num.wide', {}, number(partition.end)),
-      h('td.num', { 'data-label': 'records' }, partition.end === null ? '–' : number(partition.end - partition.first)),
+      h('td.num', { 'data-label': 'records' }, number(count(partition))),
       h('td.num.size', {}, bar(partition.bytes ?? 0, largest, 'plain'), h('span', {}, bytes(partition.bytes))));
     return [h('section', {}, stale(page), h('table.partitions', {}, h('thead', {}, h('tr', {},
       sortable(page, 'index', 'Partition', { class: 'num' }), h('th.grow', { scope: 'col' }, 'Replicas'), h('th.num.wide', { scope: 'col' }, 'First offset'),
@@ -144,7 +155,7 @@ function bucketSection(state, rows) {
   const cells = ({ first, end, firstLocal, bucket }) => ({
     'Offsets in object storage': bucket ? offsets(bucket.first, bucket.end) : 'none',
     'Offsets on disk': offsets(firstLocal, end),
-    'Records not copied': end === null ? '–' : number(Math.max(0, end - Math.max(first, bucket?.end ?? 0))),
+    'Records not copied': first === null || end === null ? '–' : number(Math.max(0, end - Math.max(first, bucket?.end ?? 0))),
     'In object storage': bytes(bucket?.bytes ?? 0),
   });
   const row = partition => h('tr', { 'data-key': partition.index },
@@ -155,6 +166,11 @@ function bucketSection(state, rows) {
       h('tbody', {}, rows.map(row))));
 }
 
+function historyTab(page, name) {
+  const history = followHistory(page, { topic: name });
+  return () => [stale(page), history()];
+}
+
 function settingsTab(page, name) {
   let settings = null;
   page.every(15000, async () => { ({ settings } = await ask('topic-settings', { name }, { signal: page.signal })); });
@@ -163,11 +179,11 @@ function settingsTab(page, name) {
 }
 
 function groupsTab(page, name) {
-  let groups = null;
-  page.every(3000, async () => { ({ groups } = await ask('groups', { topic: name }, { signal: page.signal })); });
+  let listed = null;
+  page.every(3000, async () => { listed = await ask('groups', { topic: name }, { signal: page.signal }); });
   return () => {
-    if (!groups) return page.failure ? trouble(page.failure) : loading();
-    if (!groups.length) return empty('No group reads this topic', 'A group appears here when it has a member that reads it, or a committed offset.');
-    return h('section', {}, groupTable(page, groups));
+    if (!listed) return page.failure ? trouble(page.failure) : loading();
+    if (!listed.groups.length) return incomplete(listed) || empty('No group reads this topic', 'A group appears here when it has a member that reads it, or a committed offset.');
+    return h('section', {}, stale(page), incomplete(listed), groupTable(page, listed.groups));
   };
 }

@@ -7,6 +7,7 @@ mod content;
 mod filter;
 mod internal;
 mod needle;
+mod origin;
 mod read;
 mod scan;
 mod search;
@@ -32,6 +33,8 @@ use super::topics;
 use super::user::ConsoleUser;
 use content::Layout;
 use filter::Filter;
+pub(super) use origin::Origin;
+pub(super) use read::Status;
 use scan::{Direction, Scan, Search};
 pub(super) use single::{Place, find};
 pub(crate) use single::{part, record};
@@ -63,10 +66,9 @@ impl Default for Turns {
 }
 
 impl Turns {
-    async fn take(turns: &Semaphore) -> Result<SemaphorePermit<'_>, Failure> {
+    pub async fn take(turns: &Semaphore) -> Result<SemaphorePermit<'_>, Failure> {
         let busy = || {
-            let message =
-                "too many concurrent searches on this node: stop a search, or use the console of another node";
+            let message = "too many concurrent searches or checks on this node: stop a search, or use the console of another node";
             Failure::new(StatusCode::SERVICE_UNAVAILABLE, message)
         };
         timeout(TURN, turns.acquire()).await.ok().and_then(Result::ok).ok_or_else(busy)

@@ -27,12 +27,12 @@ use crate::unread;
 #[serde(deny_unknown_fields)]
 pub(crate) struct Place {
     pub topic: String,
-    partition: i32,
-    offset: i64,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 impl Place {
-    fn of(query: &Query) -> Result<Place, Failure> {
+    pub fn of(query: &Query) -> Result<Place, Failure> {
         let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
         let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
         let offset = query.number("offset")?.ok_or_else(|| missing("offset"))?;

@@ -7,6 +7,7 @@ use raftsman_schemas::registry::wire::Part;
 use serde_json::{Value, json};
 
 use super::content::{Content, Encoding, Meaning};
+use super::origin::Origin;
 use super::read::Status;
 use crate::console::schemas::summary;
 
@@ -70,6 +71,7 @@ pub(super) fn view(content: &Content<'_>, status: Status, Detail { bytes: most, 
         "value": bytes(&record.value).map(|view| with_meaning(view, Part::Value)),
         "headers": shown.map(|(name, value)| json!([name, bytes(value)])).collect::<Vec<_>>(),
         "headerCount": record.headers.len(),
+        "origin": Origin::of(record).map(|it| json!({ "topic": it.topic, "partition": it.partition, "offset": it.offset })),
         "columns": columns.collect::<Vec<_>>(),
     })
 }

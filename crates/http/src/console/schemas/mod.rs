@@ -326,6 +326,28 @@ pub(crate) async fn subject(State(console): State<Shared>, user: ConsoleUser, qu
     Schemas::of(&console, &user).show(&query).await
 }
 
+/// A sample value for the latest version of a `subject`, or for one `message` of it.
+pub(crate) async fn sample_value(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
+    let schemas = Schemas::of(&console, &user);
+    let subject = Subject::new(query.need("subject")?);
+    let registry = schemas.fresh_for(&subject).await?;
+    let version = registry.latest(&subject).ok_or_else(|| no_subject(&subject))?.clone();
+    let is_large = registry.is_large(&version);
+    let work = move |schemas: Schemas<'_>| -> HandlerResult {
+        let schema = schemas.parse(&registry, &version).map_err(Failure::bad_request)?;
+        let text = match (&*schema, query.get("message")) {
+            (Schema::Protobuf(schema), Some(message)) => schema.sample_message(message),
+            (schema, _) => schema.sample(),
+        };
+        let missing =
+            || Failure::bad_request(format!("{subject} has no such message, or no value that is small enough"));
+        let text = text.ok_or_else(missing)?;
+        let problem = if schema.format() == Format::Json { schema.encode(&text).err() } else { None };
+        Ok(Json(json!({ "text": text, "problem": problem.map(|problem| problem.0) })))
+    };
+    schemas.compute(&ENCODING, is_large, work).await?
+}
+
 #[cfg(test)]
 mod tests {
     use super::sample::Sample;

@@ -1,0 +1,53 @@
+//! Resends a dead letter to the partition in which it failed.
+
+use axum::extract::State;
+use raftsman_client::{ConsumerRecord, ProducerRecord};
+use raftsman_metadata::{Operation, Resource};
+
+use super::query::Query;
+use super::records::{self, Origin, Place, Status};
+use super::response::{Failure, HandlerResult};
+use super::user::ConsoleUser;
+use super::{Shared, produce};
+
+/// How far a producer's clock may be ahead of the brokers'.
+const MAX_CLOCK_SKEW_MS: i64 = 60_000;
+
+pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
+    let (mut record, status) = records::find(&console, &user, &Place::of(&query)?).await?;
+    if status != Status::Committed {
+        return Err(Failure::bad_request("the dead letter's transaction is open or was aborted"));
+    }
+    let unnamed = "the record's headers name no original topic and partition: open the record and choose Resend";
+    let origin = Origin::of(&record).ok_or_else(|| Failure::bad_request(unnamed))?;
+    produce::check_target(&console, &user, &origin.topic)?;
+    if origin.is_reference {
+        record = failed_record(&console, &user, &origin, record.timestamp_ms).await?;
+    }
+    let ConsumerRecord { key, value, mut headers, .. } = record;
+    headers.retain(|(name, _)| !origin.is_added(name));
+    let partition = Some(origin.partition);
+    let record = ProducerRecord { topic: origin.topic.into(), partition, timestamp_ms: None, key, value, headers };
+    produce::send(user.client, record).await
+}
+
+/// Reads the record that a dead letter refers to. The dead letter itself would be a tombstone.
+async fn failed_record(
+    console: &Shared,
+    user: &ConsoleUser,
+    origin: &Origin,
+    failed_ms: i64,
+) -> Result<ConsumerRecord, Failure> {
+    console.authorize(&user.caller, Operation::Read, Resource::Topic(&origin.topic))?;
+    let offset =
+        origin.offset.ok_or_else(|| Failure::bad_request("the dead letter has no value and names no offset"))?;
+    let place = Place { topic: origin.topic.clone(), partition: origin.partition, offset };
+    let (record, status) = records::find(console, user, &place).await?;
+    if status != Status::Committed || record.timestamp_ms > failed_ms.saturating_add(MAX_CLOCK_SKEW_MS) {
+        return Err(Failure::bad_request(format!(
+            "record {}:{offset} of {} is uncommitted or newer than its dead letter: check it and resend it from there",
+            place.partition, place.topic
+        )));
+    }
+    Ok(record)
+}

@@ -1,0 +1,81 @@
+//! The charts of throughput and lag. Each console samples the whole cluster, so its history survives the failure of
+//! other brokers. `sampler` takes the samples, `series` stores them, and `trend` interprets a group's lag.
+
+pub(super) mod sampler;
+mod series;
+mod trend;
+
+use axum::extract::State;
+use parking_lot::Mutex;
+use raftsman_metadata::Resource;
+use serde_json::{Value, json};
+use tokio::sync::Notify;
+
+use super::Shared;
+use super::query::Query;
+use super::response::{HandlerResult, Json};
+use super::topics::is_internal;
+use super::user::ConsoleUser;
+use series::{Point, Samples};
+
+const MAX_CHARTED_GROUPS: usize = 5;
+
+#[derive(Default)]
+pub(super) struct History {
+    samples: Mutex<Samples>,
+    viewed: Notify,
+}
+
+impl History {
+    /// The trend of a group in the topics that the user may describe, or null.
+    pub fn trend(&self, group: &str, user: &ConsoleUser) -> Value {
+        self.viewed.notify_one();
+        let samples = self.samples.lock();
+        let points = samples.of_group(group, &|topic| user.may_describe(Resource::Topic(topic)));
+        json!(points.and_then(|points| trend::trend(&samples.times, &points)))
+    }
+}
+
+/// The history of a `group`, a `topic` or the cluster, as far as the user may describe it. Unknown values are null.
+pub(crate) async fn history(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
+    console.history.viewed.notify_one();
+    let samples = console.history.samples.lock();
+    let is_selected =
+        |name: &str| query.get("topic").is_none_or(|topic| topic == name) && user.may_describe(Resource::Topic(name));
+    let of_group =
+        |name: &str| samples.of_group(name, &is_selected).filter(|_| user.may_describe(Resource::Group(name)));
+    let lag =
+        |name: &str, points: &[Point]| json!({ "name": name, "lag": Value::from_iter(points.iter().map(|it| it.lag)) });
+    let mut view = json!({ "times": samples.times });
+    let points = if let Some(name) = query.get("group") {
+        let points = of_group(name).unwrap_or_default();
+        view["groups"] = json!([lag(name, &points)]);
+        view["consumed"] = rates(&samples.times, &points, trend::consumed);
+        points
+    } else {
+        let peak = |name| Some((of_group(name)?.iter().map(|point| point.lag).fold(0.0, f64::max), name));
+        let mut peaks = Vec::from_iter(samples.group_names().filter_map(peak));
+        peaks.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let highest = peaks.iter().take(MAX_CHARTED_GROUPS);
+        view["groups"] = highest.filter_map(|(_, name)| Some(lag(name, &of_group(name)?))).collect();
+        view["groupCount"] = peaks.len().into();
+        let image = console.metadata.load();
+        let names = image.topic_ids.keys().map(|name| &**name).filter(|name| !is_internal(name));
+        let selected = Vec::from_iter(names.filter(|name| is_selected(name)));
+        // The cluster's total includes deleted topics, so it needs the permission for any name.
+        let is_all = image.topic_ids.keys().map(|name| &**name).chain(["*"]).all(is_selected);
+        if is_all { samples.cluster.clone() } else { samples.of_topics(&selected) }
+    };
+    view["produced"] = rates(&samples.times, &points, |_, point| point.produced);
+    Ok(Json(view))
+}
+
+/// Records per second in the interval before each sample.
+fn rates(times: &[i64], points: &[Point], count: fn(Point, Point) -> f64) -> Value {
+    let rate = |index: usize| {
+        let before = index.checked_sub(1)?;
+        let records = count(points[before], points[index]);
+        (records >= 0.0).then(|| records * 1_000.0 / (times[index] - times[before]) as f64)
+    };
+    (0..points.len()).map(rate).collect()
+}
