@@ -11,6 +11,7 @@ mod kubernetes;
 mod links;
 mod platforms;
 mod power_cuts;
+mod queues;
 mod quickstarts;
 mod released;
 mod security;

@@ -8,5 +8,5 @@ mod kills;
 mod omissions;
 pub mod rig;
 mod security;
-mod streams;
+pub mod streams;
 mod switching;

@@ -236,6 +236,7 @@ impl Fetcher {
         let request = FetchRequest {
             max_wait_ms: wait.as_millis() as i32,
             min_bytes: 1,
+            ignores_delay: true,
             max_bytes,
             topics: topics.collect(),
             ..Default::default()

@@ -187,7 +187,7 @@ impl OffsetCopier {
         let restarted = self.verified_restarts(round, status);
         // During a migration, an offset that only this cluster has may belong to a group that has moved.
         let rewound = if self.is_migrating { &[][..] } else { &restarted[..] };
-        for SourceGroup { id, is_share, has_members, offsets, redelivered } in groups {
+        for SourceGroup { id, is_share, has_members, offsets, redelivered, .. } in groups {
             let last = self.groups.remove(&id).or_else(|| earlier.remove(&id)).unwrap_or_default();
             let group = LinkedGroup { group_id: id.clone(), is_share, ..Default::default() };
             match offsets.and_then(|offsets| self.translate(round.image, status, &last, group, offsets, redelivered)) {

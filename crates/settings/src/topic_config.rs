@@ -16,6 +16,7 @@ pub struct TopicConfig {
     pub compression_lz4_level: i32,
     pub compression_zstd_level: i32,
     pub delete_retention_ms: i64,
+    pub delivery_delay_ms: i64,
     pub durability: Durability,
     pub file_delete_delay_ms: i64,
     pub flush_messages: i64,
@@ -87,6 +88,27 @@ impl TopicConfig {
         if values.get(topic::REMOTE_STORAGE_ENABLE)? { values.check_tiered() } else { Ok(()) }
     }
 
+    /// Checks that the cleanup policy keeps the records of the topic `name` until they are due.
+    ///
+    /// # Errors
+    /// The topic has a delivery delay, and is compacted or has too short a retention time.
+    pub fn check_delay(&self, name: &str) -> Result<(), InvalidConfig> {
+        let TopicConfig { delivery_delay_ms, retention_ms, .. } = *self;
+        if delivery_delay_ms >= 0 && self.cleanup_policy.compact {
+            return Err(InvalidConfig::Conflict(format!(
+                "Topic {name} cannot be compacted and have delivery.delay.ms. Set cleanup.policy=delete on the topic, or \
+                 remove the delay."
+            )));
+        }
+        if self.cleanup_policy.delete && (0..=delivery_delay_ms).contains(&retention_ms) {
+            return Err(InvalidConfig::Conflict(format!(
+                "Topic {name} would delete records before they are due. Set its retention.ms ({retention_ms}) above its \
+                 delivery.delay.ms ({delivery_delay_ms})."
+            )));
+        }
+        Ok(())
+    }
+
     /// Parses all settings. `value_of` returns the value of each as text.
     ///
     /// # Errors
@@ -100,6 +122,7 @@ impl TopicConfig {
             compression_lz4_level: values.get(topic::COMPRESSION_LZ4_LEVEL)?,
             compression_zstd_level: values.get(topic::COMPRESSION_ZSTD_LEVEL)?,
             delete_retention_ms: values.get(topic::DELETE_RETENTION_MS)?,
+            delivery_delay_ms: values.get(topic::DELIVERY_DELAY_MS)?,
             durability: values.get(topic::DURABILITY)?,
             file_delete_delay_ms: values.get(topic::FILE_DELETE_DELAY_MS)?,
             flush_messages: values.get(topic::FLUSH_MESSAGES)?,

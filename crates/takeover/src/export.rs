@@ -9,7 +9,7 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
-use raftsman_settings::{SchemaValidation, TopicConfig, node, topic};
+use raftsman_settings::{SchemaValidation, TopicConfig, group, node, topic};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
@@ -226,6 +226,11 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
             convert_for_kafka(&mut settings, findings);
         }
         for (key, value) in &settings {
+            if let Some(effect) = effect_on_queues(key) {
+                let name = &resource.name;
+                findings.losses.push(format!("the setting {key}={value} of {name} is left out: Kafka {effect}"));
+                continue;
+            }
             if !is_known || is_own(key) {
                 left_out.insert(key.clone());
                 continue;
@@ -244,9 +249,20 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     records
 }
 
+/// What Kafka does instead, if `key` is one of the settings that let records wait.
+fn effect_on_queues(key: &str) -> Option<&'static str> {
+    let effects = [
+        (topic::DELIVERY_DELAY_MS.name(), "delivers all records immediately, including those that are not due"),
+        (group::SHARE_RETRY_BACKOFF_MS.name(), "redelivers released records immediately"),
+        (group::SHARE_DELIVERY_ORDER.name(), "delivers the records of a key in any order"),
+    ];
+    effects.into_iter().find_map(|(name, effect)| (name == key).then_some(effect))
+}
+
 /// Whether Apache Kafka lacks a dynamic setting. It rejects changes to a topic that has such a setting.
 fn is_own(key: &str) -> bool {
     [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key)
+        || [group::SHARE_RETRY_BACKOFF_MAX_MS.name(), group::SHARE_PARTITION_MAX_WAITING_RECORDS.name()].contains(&key)
         || key.starts_with("balancer.")
         || SchemaValidation::has_setting(key)
 }

@@ -1,5 +1,5 @@
 //! Buckets, the settings that name them, backups, and `raftsman restore`.
 
 mod buckets;
-mod restores;
+pub mod restores;
 mod starts;

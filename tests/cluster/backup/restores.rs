@@ -28,7 +28,7 @@ const SETTINGS: [(&str, &str); 8] = [
     ("super.users", "User:ANONYMOUS"),
 ];
 
-fn directory_bucket() -> (TempDir, String) {
+pub fn directory_bucket() -> (TempDir, String) {
     let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let url = format!("file://{}", directory.path().display());
     (directory, url)
@@ -73,7 +73,7 @@ fn committed(tools: &Tools, group: &str) -> Offsets {
 }
 
 /// Waits for a backup whose topics have these numbers of offsets, and returns its time.
-fn wait_for_backup(bucket: &[&str], topics: &[(&str, i64)]) -> String {
+pub fn wait_for_backup(bucket: &[&str], topics: &[(&str, i64)]) -> String {
     wait_until_some("a backup of all that was written", WAIT_TIMEOUT, || {
         let listed =
             Command::new(raftsman_binary()).args(["restore", "--list"]).args(bucket).output().expect("it starts");
@@ -88,7 +88,7 @@ fn wait_for_backup(bucket: &[&str], topics: &[(&str, i64)]) -> String {
 }
 
 /// The sum of the end offsets of a topic.
-fn size(tools: &Tools, topic: &str) -> i64 {
+pub fn size(tools: &Tools, topic: &str) -> i64 {
     let listed = tools.run("kafka-get-offsets", &["--topic", topic]).expect("offsets can be listed");
     listed.lines().filter_map(|line| line.rsplit(':').next()?.parse::<i64>().ok()).sum()
 }

@@ -6,6 +6,7 @@ use raftsman_net::{Peer, ResponseBudget};
 use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
+use super::blocked_offsets::BlockedOffsets;
 use super::fetch_sessions::FetchSessions;
 use super::produce_queue::ProduceHistory;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
@@ -64,6 +65,7 @@ pub struct BrokerState {
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
     pub fetch_sessions: FetchSessions,
+    pub blocked_offsets: BlockedOffsets,
     /// The memory budget that limits the total size of the responses that clients have not read yet.
     pub responses: Arc<ResponseBudget>,
     /// The metrics that clients report.

@@ -6,6 +6,7 @@
 
 mod admin;
 mod authorize;
+mod blocked_offsets;
 mod cluster;
 mod cluster_view;
 mod console_user;
@@ -31,6 +32,7 @@ mod transactions;
 
 pub(crate) use admin::streams_topics::{creator as topic_creator, own_creator as own_topic_creator};
 pub use authorize::{Operation, Resource};
+pub use blocked_offsets::BlockedOffsets;
 pub use console_user::{console_client_id, proxy_client_id};
 pub use context::{BrokerState, Context};
 pub use fetch_sessions::FetchSessions;

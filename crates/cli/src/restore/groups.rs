@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use raftsman_client::{Client, ClientError, OffsetAt, Offsets};
+use raftsman_coordinator::runtime::{Machine, Record as _};
+use raftsman_coordinator::share_state::{self, ACKNOWLEDGED, ARCHIVED, ShareState, Stored};
 use raftsman_metadata::MetadataImage;
+use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
 use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
-use raftsman_protocol::messages::share_state_records::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue};
 use raftsman_protocol::{DecodeError, Message, Reader};
 use raftsman_records::Record;
 use raftsman_tools::failure::Failure;
@@ -28,6 +30,36 @@ enum Kind {
 
 /// A group, the old id of a topic, and a partition.
 type Position = (String, TopicId, i32);
+
+type GroupProgress = BTreeMap<TopicPartition, Progress>;
+
+/// How far a group has consumed a partition.
+struct Progress {
+    offset: Offset,
+    /// The records after `offset` that a share group has finished.
+    finished: Vec<FinishedRange>,
+}
+
+impl Progress {
+    fn of_share_group(stored: &Stored) -> Progress {
+        let mut batches = stored.batches.clone();
+        batches.retain(|batch| matches!(batch.state, ACKNOWLEDGED | ARCHIVED) && batch.last >= stored.start);
+        let finished = batches.chunk_by(|a, b| a.last == b.first - 1).map(|adjacent| FinishedRange {
+            first_offset: adjacent[0].first.max(stored.start),
+            last_offset: adjacent[adjacent.len() - 1].last,
+        });
+        Progress { offset: stored.start, finished: finished.collect() }
+    }
+
+    /// Drops the progress from `end` on, because new records will get those offsets.
+    fn truncate(&mut self, end: Offset) {
+        self.offset = self.offset.min(end);
+        self.finished.retain(|range| range.first_offset < end);
+        if let Some(last) = self.finished.last_mut() {
+            last.last_offset = last.last_offset.min(end - 1);
+        }
+    }
+}
 
 pub(super) async fn restore_groups(restore: &Restore<'_>, restored: &[Plan]) {
     for (kind, what) in [(Kind::Consumer, "consumer group"), (Kind::Share, "share group")] {
@@ -68,40 +100,17 @@ async fn offsets_in_backup(
     restore: &Restore<'_>,
     restored: &[Plan],
     kind: Kind,
-) -> Result<BTreeMap<String, Offsets>, Failure> {
+) -> Result<BTreeMap<String, GroupProgress>, Failure> {
     let plans: BTreeMap<TopicId, &Plan> = restored.iter().map(|plan| (plan.old_id, plan)).collect();
-    let mut positions: BTreeMap<Position, Offset> = BTreeMap::new();
-    let replay = |record: Record| {
-        let change = match kind {
-            Kind::Consumer => committed_offset(&restore.backup.image, record),
-            Kind::Share => start_offset(record),
-        };
-        match change.map_err(|error| error.to_string())?.filter(|((_, id, _), _)| plans.contains_key(id)) {
-            Some((position, Some(offset))) if offset >= 0 => positions.insert(position, offset),
-            Some((position, _)) => positions.remove(&position),
-            None => None,
-        };
-        Ok(())
-    };
-    let topic = match kind {
-        Kind::Consumer => "__consumer_offsets",
-        Kind::Share => "__share_group_state",
-    };
-    if let Some(Err(why)) = restore.backup.image.topic_ids.get(topic).map(|id| restore.backup.check_complete(*id)) {
-        restore.problem(format_args!("{topic}: {why}"));
-    }
-    restore.backup.read(topic, replay).await?;
-    let mut groups: BTreeMap<String, Offsets> = BTreeMap::new();
-    for ((group, topic_id, partition), offset) in positions {
+    let mut groups: BTreeMap<String, GroupProgress> = BTreeMap::new();
+    for ((group, topic_id, partition), mut progress) in replay_backup(restore, &plans, kind).await? {
         let plan = plans[&topic_id];
         let Some(restored) = usize::try_from(partition).ok().and_then(|index| plan.partitions.get(index)) else {
             continue;
         };
-        let end = restored.log.as_ref().map_or(0, |log| log.next_offset());
-        groups
-            .entry(group)
-            .or_default()
-            .insert(TopicPartition { topic: plan.name.as_str().into(), partition }, offset.min(end));
+        progress.truncate(restored.log.as_ref().map_or(0, |log| log.next_offset()));
+        let at = TopicPartition { topic: plan.name.as_str().into(), partition };
+        groups.entry(group).or_default().insert(at, progress);
     }
     // An earlier run may have restored the topic from an earlier backup.
     let partitions: BTreeSet<TopicPartition> = groups.values().flat_map(|offsets| offsets.keys().cloned()).collect();
@@ -109,10 +118,57 @@ async fn offsets_in_backup(
     for (at, end) in restore.client.list_offsets(partitions, OffsetAt::Latest).await {
         ends.extend(end?.map(|end| (at, end.offset)));
     }
-    for (at, offset) in groups.values_mut().flatten() {
-        *offset = ends.get(at).map_or(*offset, |end| (*end).min(*offset));
+    for (at, progress) in groups.values_mut().flatten() {
+        if let Some(end) = ends.get(at) {
+            progress.truncate(*end);
+        }
     }
     Ok(groups)
+}
+
+/// Replays the coordinator's topic for the topics in `plans`.
+async fn replay_backup(
+    restore: &Restore<'_>,
+    plans: &BTreeMap<TopicId, &Plan>,
+    kind: Kind,
+) -> Result<BTreeMap<Position, Progress>, Failure> {
+    let mut positions = BTreeMap::new();
+    let mut share_states = share_state::State::new();
+    let replay = |record: Record| {
+        match kind {
+            Kind::Consumer => {
+                let change = committed_offset(&restore.backup.image, record).map_err(|error| error.to_string())?;
+                match change.filter(|((_, id, _), _)| plans.contains_key(id)) {
+                    Some((position, Some(offset))) => {
+                        positions.insert(position, Progress { offset, finished: Vec::new() })
+                    }
+                    Some((position, None)) => positions.remove(&position),
+                    None => None,
+                };
+            }
+            Kind::Share => {
+                let change = share_state::Record::decode(record.key.unwrap_or_default(), record.value);
+                let change = change.map_err(|error| error.to_string())?;
+                if let Some(change) = change.filter(|change| plans.contains_key(&TopicId(change.key.topic))) {
+                    ShareState::replay(&mut share_states, &change);
+                }
+            }
+        }
+        Ok(())
+    };
+    let topic = match kind {
+        Kind::Consumer => "__consumer_offsets",
+        Kind::Share => ShareState::TOPIC,
+    };
+    if let Some(Err(why)) = restore.backup.image.topic_ids.get(topic).map(|id| restore.backup.check_complete(*id)) {
+        restore.problem(format_args!("{topic}: {why}"));
+    }
+    restore.backup.read(topic, replay).await?;
+    for (key, stored) in share_states {
+        positions.insert((key.group.to_string(), TopicId(key.topic), key.partition), Progress::of_share_group(&stored));
+    }
+    positions.retain(|_, progress| progress.offset >= 0);
+    Ok(positions)
 }
 
 /// What a record changes: nothing, or an offset, which it may remove.
@@ -129,22 +185,6 @@ fn committed_offset(image: &MetadataImage, record: Record) -> Change {
     Ok(Some(((key.group.to_string(), topic_id, key.partition), value.map(|value| value.offset))))
 }
 
-fn start_offset(record: Record) -> Change {
-    const SNAPSHOT: i16 = 0;
-    let mut key = Reader::new(record.key.unwrap_or_default());
-    // The keys of snapshots and of updates have the same fields.
-    let (kind, key) = (key.i16()?, ShareSnapshotKey::decode(&mut key, SNAPSHOT)?);
-    let position = (key.group_id.to_string(), TopicId(key.topic_id), key.partition);
-    Ok(match record.value {
-        None => Some((position, None)),
-        Some(value) if kind == SNAPSHOT => Some((position, Some(versioned::<ShareSnapshotValue>(value)?.start_offset))),
-        Some(value) => {
-            let start = versioned::<ShareUpdateValue>(value)?.start_offset;
-            (start >= 0).then_some((position, Some(start)))
-        }
-    })
-}
-
 fn versioned<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
     let mut reader = Reader::new(bytes);
     let version = reader.i16()?;
@@ -153,7 +193,7 @@ fn versioned<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
 
 /// Leaves out the partitions for which the group has an offset, so that a second run never moves
 /// it back. Returns whether any were left.
-async fn commit(client: &Client, kind: Kind, group: &str, mut offsets: Offsets) -> Result<bool, ClientError> {
+async fn commit(client: &Client, kind: Kind, group: &str, mut progress: GroupProgress) -> Result<bool, ClientError> {
     let present: Result<Vec<TopicPartition>, ClientError> = match kind {
         Kind::Consumer => client.committed_offsets(group).await.map(|present| present.into_keys().collect()),
         Kind::Share => client
@@ -162,14 +202,16 @@ async fn commit(client: &Client, kind: Kind, group: &str, mut offsets: Offsets) 
             .map(|present| present.into_iter().filter_map(|(at, offset)| offset.start.map(|_| at)).collect()),
     };
     match present {
-        Ok(present) => present.iter().for_each(|at| _ = offsets.remove(at)),
+        Ok(present) => present.iter().for_each(|at| _ = progress.remove(at)),
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
         Err(error) => return Err(error),
     }
+    let offsets: Offsets = progress.iter().map(|(at, progress)| (at.clone(), progress.offset)).collect();
+    let finished = progress.into_iter().map(|(at, progress)| (at, progress.finished));
     match kind {
         _ if offsets.is_empty() => return Ok(false),
         Kind::Consumer => client.alter_offsets(group, &offsets).await?,
-        Kind::Share => client.alter_share_offsets(group, &offsets).await?,
+        Kind::Share => client.restore_share_offsets(group, &offsets, finished.collect()).await?,
     }
     Ok(true)
 }

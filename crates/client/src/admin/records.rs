@@ -39,7 +39,7 @@ pub struct ReadRecords {
 }
 
 impl Client {
-    /// Reads a part of a partition with one request to its leader.
+    /// Reads a part of a partition with one request to its leader, including delayed records that are not due.
     ///
     /// # Errors
     /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another error, a
@@ -98,6 +98,7 @@ fn request(at: &TopicPartition, read: ReadRequest, current_leader_epoch: i32) ->
         max_bytes: read.max_bytes,
         isolation_level: i8::from(read.read_committed),
         session_epoch: -1,
+        ignores_delay: true,
         topics: vec![topic],
         ..FetchRequest::default()
     }

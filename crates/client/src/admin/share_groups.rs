@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+    FinishedRange,
 };
 use raftsman_protocol::messages::delete_share_group_offsets::{
     DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic,
 };
 use raftsman_protocol::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribedWaiting,
 };
 use raftsman_protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use raftsman_types::TopicPartition;
@@ -26,7 +27,7 @@ const ALTER_OFFSETS_VERSION: i16 = 0;
 const DELETE_OFFSETS_VERSION: i16 = 0;
 
 /// The position of a share group in a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ShareOffset {
     /// The first record that is not finished; `None` before the group has begun to read.
     pub start: Option<i64>,
@@ -34,6 +35,27 @@ pub struct ShareOffset {
     pub lag: Option<i64>,
     /// The epoch of the leader that has stored it.
     pub leader_epoch: Option<i32>,
+    /// Whether the group has a retry backoff or key order, or the topic has a delivery delay.
+    pub may_wait: bool,
+    /// `None` if unknown. The partition leader knows the waiting records once a member has fetched from it.
+    pub waiting: Option<WaitingRecords>,
+}
+
+/// The records of a partition that a share group has passed over.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct WaitingRecords {
+    /// Records that wait for their next delivery attempt.
+    pub backoff: i64,
+    /// Records that are not due yet.
+    pub delayed: i64,
+    /// Records that wait for an earlier record of their key.
+    pub blocked: i64,
+    /// When the next backoff or delay ends, in milliseconds since 1970.
+    pub next_due_ms: Option<i64>,
+    /// The unfinished record that holds up the most records.
+    pub blocking_offset: Option<i64>,
+    /// Whether so many records wait that the leader reads no further.
+    pub is_limit_reached: bool,
 }
 
 /// A share group with its epochs.
@@ -72,7 +94,7 @@ impl Client {
     /// `GROUP_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn share_offsets(&self, group_id: &str) -> Result<BTreeMap<TopicPartition, ShareOffset>, ClientError> {
         let group = DescribeShareGroupOffsetsRequestGroup { group_id: Str::copy_from(group_id), topics: None };
-        let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
+        let request = DescribeShareGroupOffsetsRequest { groups: vec![group], ..Default::default() };
         let ask = async || {
             let (_, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
             let response = connection.request(&request, DESCRIBE_OFFSETS_VERSION).await?;
@@ -84,11 +106,12 @@ impl Client {
                     let at =
                         TopicPartition { topic: topic.topic_name.as_str().into(), partition: found.partition_index };
                     check(found.error_code, found.error_message.as_deref(), || format!("the offset of {at}"))?;
-                    let known = |number: i64| (number >= 0).then_some(number);
                     let offset = ShareOffset {
                         start: known(found.start_offset),
                         lag: known(found.lag),
                         leader_epoch: (found.start_offset >= 0).then_some(found.leader_epoch),
+                        may_wait: found.may_wait,
+                        waiting: waiting_records(&found.waiting),
                     };
                     offsets.insert(at, offset);
                 }
@@ -107,10 +130,27 @@ impl Client {
         group_id: &str,
         offsets: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), ClientError> {
+        self.restore_share_offsets(group_id, offsets, BTreeMap::new()).await
+    }
+
+    /// Like [`Client::alter_share_offsets`], with sorted ranges of later records that are not delivered again. Kafka
+    /// ignores the ranges.
+    ///
+    /// # Errors
+    /// As [`Client::alter_share_offsets`].
+    pub async fn restore_share_offsets(
+        &self,
+        group_id: &str,
+        offsets: &BTreeMap<TopicPartition, i64>,
+        mut finished: BTreeMap<TopicPartition, Vec<FinishedRange>>,
+    ) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
         for (at, offset) in offsets {
-            let partition =
-                AlterShareGroupOffsetsRequestPartition { partition_index: at.partition, start_offset: *offset };
+            let partition = AlterShareGroupOffsetsRequestPartition {
+                partition_index: at.partition,
+                start_offset: *offset,
+                finished_ranges: finished.remove(at).unwrap_or_default(),
+            };
             topics.entry(&at.topic).or_default().push(partition);
         }
         let topic = |(name, partitions): (&str, Vec<_>)| AlterShareGroupOffsetsRequestTopic {
@@ -160,6 +200,21 @@ impl Client {
         };
         self.retried("deleting offsets", ask).await
     }
+}
+
+fn known(number: i64) -> Option<i64> {
+    (number >= 0).then_some(number)
+}
+
+fn waiting_records(described: &DescribedWaiting) -> Option<WaitingRecords> {
+    Some(WaitingRecords {
+        backoff: known(described.backoff)?,
+        delayed: known(described.delayed)?,
+        blocked: known(described.blocked)?,
+        next_due_ms: known(described.next_due_ms),
+        blocking_offset: known(described.blocking_offset),
+        is_limit_reached: described.is_limit_reached,
+    })
 }
 
 fn description(coordinator: i32, group: &DescribedGroup) -> ShareGroupDescription {

@@ -35,6 +35,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &Groups) {
     for (kind, count) in broker.share.acknowledged().by_kind() {
         page.sample(&SHARE_ACKNOWLEDGEMENTS, [Label::Text(kind)], count);
     }
+    super::queues::write(page, broker);
     let (sessions, partitions) = broker.fetch_sessions.size();
     page.value(&FETCH_SESSIONS, sessions);
     page.value(&FETCH_SESSION_PARTITIONS, partitions);

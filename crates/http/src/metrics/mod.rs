@@ -15,6 +15,7 @@ mod memory;
 mod page;
 mod process;
 mod proxy;
+mod queues;
 mod quotas;
 mod registry;
 mod remote;

@@ -26,6 +26,8 @@ pub(crate) struct SourceGroup {
     pub offsets: Result<Vec<SourceOffset>, SourceError>,
     /// How many records a share group has acknowledged after its `offsets`.
     pub redelivered: i64,
+    /// Whether a share group has a retry backoff or key order, or reads a delayed topic.
+    pub may_wait: bool,
 }
 
 pub(crate) struct SourceOffset {
@@ -66,6 +68,11 @@ impl Source {
             );
             notes.push(note(NoteKind::Redelivery, &group.id, &message));
         }
+        for group in groups.iter().filter(|group| group.may_wait && !group.has_members) {
+            let message = "Group settings are not copied. If the share group uses share.retry.backoff.ms or \
+                           share.delivery.order, set them in this cluster before its members start.";
+            notes.push(note(NoteKind::Redelivery, &group.id, message));
+        }
         Ok(groups)
     }
 
@@ -90,16 +97,14 @@ impl Source {
     async fn group(&self, connection: &Connection, listed: &ListedGroup, require_stable: bool) -> SourceGroup {
         let (id, is_share) = (listed.group_id.detached(), listed.group_type.eq_ignore_ascii_case("share"));
         let has_members = !["", "Empty", "Dead"].iter().any(|state| listed.group_state.eq_ignore_ascii_case(state));
-        let mut redelivered = 0;
-        let offsets = if is_share {
-            self.start_offsets(&id, has_members).await.map(|(offsets, count)| {
-                redelivered = count;
-                offsets
-            })
+        let mut group =
+            SourceGroup { id, is_share, has_members, offsets: Ok(Vec::new()), redelivered: 0, may_wait: false };
+        group.offsets = if is_share {
+            self.start_offsets(&mut group).await
         } else {
-            committed_offsets(connection, &id, require_stable).await
+            committed_offsets(connection, &group.id, require_stable).await
         };
-        SourceGroup { id, is_share, has_members, offsets, redelivered }
+        group
     }
 }
 

@@ -14,7 +14,7 @@ use raftsman_protocol::messages::read_share_group_state::{
 use raftsman_types::{ErrorCode, Offset, TopicPartition};
 use tokio::time::timeout;
 
-use super::{Source, SourceOffset};
+use super::{Source, SourceGroup, SourceOffset};
 use crate::error::SourceError;
 
 const FIND_COORDINATOR_VERSION: i16 = 6;
@@ -27,15 +27,13 @@ const FINISHED: [i8; 2] = [2, 4];
 const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Source {
-    /// The group's start offsets, and how many later records it has acknowledged.
-    pub(super) async fn start_offsets(
-        &self,
-        group: &Str,
-        has_members: bool,
-    ) -> Result<(Vec<SourceOffset>, i64), SourceError> {
+    /// Returns the group's start offsets, and fills in its `redelivered` and `may_wait`.
+    pub(super) async fn start_offsets(&self, source: &mut SourceGroup) -> Result<Vec<SourceOffset>, SourceError> {
+        let group = &source.id;
         let mut stored = self.client.share_offsets(group).await?;
         let is_copied = |topic: &str| self.selection.has_topic(topic) && !self.selection.excludes_topic(topic);
         stored.retain(|at, it| it.start.is_some() && it.lag.is_some() && is_copied(&at.topic));
+        source.may_wait = stored.values().any(|it| it.may_wait);
         // A lag of 0 proves something only about a log end that was read before it.
         let ends = timeout(LIST_OFFSETS_TIMEOUT, self.offsets(stored.into_keys().collect(), OffsetAt::Latest)).await;
         let ends = ends.map_err(|_| SourceError::MissingGroupEndOffsets)??;
@@ -45,7 +43,7 @@ impl Source {
             if let Some((lag, end)) = stored.lag.zip(ends.get(&at).copied()).filter(|(lag, end)| start + lag < *end) {
                 if lag == 0 {
                     start = end;
-                } else if let Some(epoch) = stored.leader_epoch.filter(|_| !has_members) {
+                } else if let Some(epoch) = stored.leader_epoch.filter(|_| !source.has_members) {
                     start = self.share_state(group, &at, epoch).await?.map_or(start, first_unfinished);
                 }
                 redelivered += (end - start - lag).max(0);
@@ -53,7 +51,8 @@ impl Source {
             let (topic, partition) = (at.topic.into(), at.partition);
             offsets.push(SourceOffset { topic, partition, offset: Some(start), metadata: None });
         }
-        Ok((offsets, redelivered))
+        source.redelivered = redelivered;
+        Ok(offsets)
     }
 
     /// `None` unless the link's user has ClusterAction. With the stored `leader_epoch`, the request changes nothing.
@@ -69,7 +68,9 @@ impl Source {
         let request = FindCoordinatorRequest { key_type: SHARE_KEY_TYPE, coordinator_keys, ..Default::default() };
         let connection = self.client.any_connection().await?;
         let found = connection.request(&request, FIND_COORDINATOR_VERSION).await?.coordinators.pop();
-        let Some(coordinator) = found.filter(|it| it.error_code != ErrorCode::ClusterAuthorizationFailed.code()) else {
+        // Raftsman rejects this lookup as invalid. The start offset that it stores is already exact.
+        let unavailable = [ErrorCode::ClusterAuthorizationFailed, ErrorCode::InvalidRequest].map(ErrorCode::code);
+        let Some(coordinator) = found.filter(|it| !unavailable.contains(&it.error_code)) else {
             return Ok(None);
         };
         if coordinator.error_code != 0 {

@@ -182,7 +182,13 @@ impl MetadataImage {
     ///
     /// # Errors
     /// Two settings contradict each other, or a broker might ignore one that protects the topic.
-    pub fn check_topic_settings(&self, settings: &Settings, file: &StaticSettings) -> Result<(), InvalidConfig> {
+    pub fn check_topic_settings(
+        &self,
+        topic: &str,
+        settings: &Settings,
+        file: &StaticSettings,
+    ) -> Result<(), InvalidConfig> {
+        self.check_delivery_delay(topic, settings, file)?;
         SchemaValidation::check_together(settings)?;
         // Brokers that do not support level 1 would accept the settings without validating schemas.
         // Such brokers cannot register once the level is finalized.
@@ -192,10 +198,18 @@ impl MetadataImage {
                  --bootstrap-server HOST:PORT upgrade --feature {RAFTSMAN_METADATA_VERSION}=1"
             )));
         }
-        TopicConfig::check_together(|key| match settings.get(key.name) {
-            Some(value) => value.clone(),
-            None => in_force(&self.inherited_layers(key, None, file)),
-        })
+        TopicConfig::check_together(|key| self.own_or_inherited(settings, key, None, file))
+    }
+
+    /// The value that would be in force for a topic with these settings.
+    pub(super) fn own_or_inherited(
+        &self,
+        settings: &Settings,
+        key: &ConfigKey,
+        broker: Option<BrokerId>,
+        file: &StaticSettings,
+    ) -> Arc<str> {
+        settings.get(key.name).cloned().unwrap_or_else(|| in_force(&self.inherited_layers(key, broker, file)))
     }
 
     /// Checks that the default local retention does not exceed the default total retention. The time limit and the size
@@ -236,7 +250,9 @@ impl MetadataImage {
         file: &StaticSettings,
     ) -> (TopicConfig, Option<InvalidConfig>) {
         let layers = |key: &ConfigKey| self.topic_setting_layers(topic, key, Some(broker), file);
-        let error = match self.topic_config(topic, Some(broker), file) {
+        // The controller cannot check a delay against the defaults in this broker's server.properties.
+        let check_delay = |config: TopicConfig| config.check_delay(topic).map(|()| config);
+        let error = match self.topic_config(topic, Some(broker), file).and_then(check_delay) {
             Ok(config) => {
                 let first = layers(topic::RETENTION_MS.key()).into_iter().next();
                 let inherited = first.filter(|layer| layer.source != ConfigSource::TopicConfig);

@@ -30,7 +30,7 @@ fn a_topics_settings_must_not_contradict_those_that_it_inherits() {
     let mut file = StaticSettings::new();
     let checked = |image: &MetadataImage, file: &StaticSettings, settings: &[(&str, &str)]| {
         let settings: Settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
-        image.check_topic_settings(&settings, file).map_err(|error| error.to_string())
+        image.check_topic_settings("t", &settings, file).map_err(|error| error.to_string())
     };
     let rejected = |min: i64, max: i64| {
         let (min_key, max_key) = ("min.compaction.lag.ms", "max.compaction.lag.ms");
@@ -192,7 +192,7 @@ fn validation_of_schemas_needs_the_level_that_keeps_earlier_releases_out() {
     let mut image = MetadataImage::default();
     let checked = |image: &MetadataImage, name: &str, value: &str| {
         let settings = Settings::from([(name.into(), value.into())]);
-        image.check_topic_settings(&settings, &StaticSettings::new()).map_err(|error| error.to_string())
+        image.check_topic_settings("t", &settings, &StaticSettings::new()).map_err(|error| error.to_string())
     };
     let switch = "confluent.value.schema.validation";
     assert_eq!(checked(&image, switch, "false"), Ok(()));
@@ -274,4 +274,34 @@ fn an_invalid_stored_value_stops_all_deletion() {
         assert!(invalid.is_some() && config.remote_storage_enable, "{name}");
         assert!(!config.cleanup_policy.delete && !config.cleanup_policy.compact, "{name}");
     }
+}
+
+#[test]
+fn a_broker_whose_defaults_would_remove_delayed_records_keeps_them() {
+    let mut image = MetadataImage::default();
+    set(&mut image, ConfigResource::topic("t"), "delivery.delay.ms", "3600000");
+    for (key, value, is_safe) in [
+        ("log.retention.hours", "2", true),
+        ("log.retention.hours", "1", false),
+        ("log.cleanup.policy", "compact", false),
+    ] {
+        let (config, error) = image.topic_config_or_keep("t", BrokerId(1), &[(key.into(), value.into())].into());
+        assert_eq!(error.is_none(), is_safe, "{key}={value}");
+        assert_eq!(config.cleanup_policy.delete || config.cleanup_policy.compact, is_safe, "{key}={value}");
+    }
+}
+
+#[test]
+fn a_delivery_delay_needs_the_level_that_keeps_earlier_releases_out() {
+    let mut image = MetadataImage::default();
+    let check = |image: &MetadataImage, topic: &str, delay_ms: &str| {
+        let settings = Settings::from([("delivery.delay.ms".into(), delay_ms.into())]);
+        image.check_topic_settings(topic, &settings, &StaticSettings::new()).map_err(|error| error.to_string())
+    };
+    image.features.insert("raftsman.metadata.version".into(), 3);
+    assert_eq!(check(&image, "t", "-1"), Ok(()));
+    assert!(check(&image, "t", "0").unwrap_err().ends_with("--feature raftsman.metadata.version=4"));
+    image.features.insert("raftsman.metadata.version".into(), 4);
+    assert_eq!(check(&image, "t", "0"), Ok(()));
+    assert!(check(&image, "__share_group_state", "0").unwrap_err().contains("internal topic"));
 }

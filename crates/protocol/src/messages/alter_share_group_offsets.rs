@@ -80,18 +80,55 @@ pub struct AlterShareGroupOffsetsRequestPartition {
     pub partition_index: i32,
     /// Version 0.
     pub start_offset: i64,
+    /// Version 0, tag 10000.
+    pub finished_ranges: Vec<FinishedRange>,
 }
 
 impl AlterShareGroupOffsetsRequestPartition {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let mut value = Self { partition_index: r.i32()?, start_offset: r.i64()?, finished_ranges: Vec::new() };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.finished_ranges = r.array(true, 17, |r| FinishedRange::decode(r, version))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.i32(self.partition_index);
+        w.i64(self.start_offset);
+        let has_finished_ranges = !self.finished_ranges.is_empty();
+        w.uvarint(u32::from(has_finished_ranges));
+        if has_finished_ranges {
+            w.tagged_field(10000, |w| w.array(&self.finished_ranges, true, |w, value| value.encode(w, version)))?;
+        }
+        Ok(())
+    }
+}
+
+/// Part of `AlterShareGroupOffsetsRequest`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct FinishedRange {
+    /// Version 0.
+    pub first_offset: i64,
+    /// Version 0.
+    pub last_offset: i64,
+}
+
+impl FinishedRange {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { partition_index: r.i32()?, start_offset: r.i64()? };
+        let value = Self { first_offset: r.i64()?, last_offset: r.i64()? };
         r.skip_tagged_fields()?;
         Ok(value)
     }
 
     fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
-        w.i32(self.partition_index);
-        w.i64(self.start_offset);
+        w.i64(self.first_offset);
+        w.i64(self.last_offset);
         w.uvarint(0);
         Ok(())
     }

@@ -12,6 +12,8 @@ use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Wri
 pub struct DescribeShareGroupOffsetsRequest {
     /// Versions 0-1.
     pub groups: Vec<DescribeShareGroupOffsetsRequestGroup>,
+    /// Version 1, tag 10000.
+    pub only_waiting: bool,
 }
 
 impl Message for DescribeShareGroupOffsetsRequest {
@@ -20,15 +22,38 @@ impl Message for DescribeShareGroupOffsetsRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self { groups: r.array(true, 3, |r| DescribeShareGroupOffsetsRequestGroup::decode(r, version))? };
-        r.skip_tagged_fields()?;
+        let mut value = Self {
+            groups: r.array(true, 3, |r| DescribeShareGroupOffsetsRequestGroup::decode(r, version))?,
+            only_waiting: false,
+        };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 if version >= 1 => value.only_waiting = r.bool()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         check_encode_version::<Self>(version)?;
         w.array(&self.groups, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        if version < 1 && self.only_waiting {
+            return Err(EncodeError::UnsupportedField {
+                field: "DescribeShareGroupOffsetsRequest.only_waiting",
+                version,
+            });
+        }
+        let has_only_waiting = version >= 1 && self.only_waiting;
+        w.uvarint(u32::from(has_only_waiting));
+        if has_only_waiting {
+            w.tagged_field(10000, |w| {
+                w.bool(self.only_waiting);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -240,25 +265,48 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub error_code: i16,
     /// Versions 0-1, nullable, default null.
     pub error_message: Option<Str>,
+    /// Version 1, tag 10000, dropped in others.
+    pub may_wait: bool,
+    /// Version 1, tag 10001, dropped in others.
+    pub waiting: DescribedWaiting,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
     fn default() -> Self {
-        Self { partition_index: 0, start_offset: 0, leader_epoch: 0, lag: -1, error_code: 0, error_message: None }
+        Self {
+            partition_index: 0,
+            start_offset: 0,
+            leader_epoch: 0,
+            lag: -1,
+            error_code: 0,
+            error_message: None,
+            may_wait: false,
+            waiting: DescribedWaiting::default(),
+        }
     }
 }
 
 impl DescribeShareGroupOffsetsResponsePartition {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             partition_index: r.i32()?,
             start_offset: r.i64()?,
             leader_epoch: r.i32()?,
             lag: if version >= 1 { r.i64()? } else { -1 },
             error_code: r.i16()?,
             error_message: r.nullable_string(true)?,
+            may_wait: false,
+            waiting: DescribedWaiting::default(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 if version >= 1 => value.may_wait = r.bool()?,
+                10001 if version >= 1 => value.waiting = DescribedWaiting::decode(r, version)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -271,11 +319,71 @@ impl DescribeShareGroupOffsetsResponsePartition {
         }
         w.i16(self.error_code);
         w.nullable_string(self.error_message.as_ref(), true)?;
-        w.uvarint(0);
+        let has_may_wait = version >= 1 && self.may_wait;
+        let has_waiting = version >= 1 && self.waiting != DescribedWaiting::default();
+        w.uvarint(u32::from(has_may_wait) + u32::from(has_waiting));
+        if has_may_wait {
+            w.tagged_field(10000, |w| {
+                w.bool(self.may_wait);
+                Ok(())
+            })?;
+        }
+        if has_waiting {
+            w.tagged_field(10001, |w| self.waiting.encode(w, version))?;
+        }
         Ok(())
     }
 
     fn visit_errors(&self, visit: &mut dyn FnMut(i16)) {
         visit(self.error_code);
+    }
+}
+
+/// Part of `DescribeShareGroupOffsetsResponse`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DescribedWaiting {
+    /// Version 1, default -1.
+    pub backoff: i64,
+    /// Version 1, default -1.
+    pub delayed: i64,
+    /// Version 1, default -1.
+    pub blocked: i64,
+    /// Version 1, default -1.
+    pub next_due_ms: i64,
+    /// Version 1, default -1.
+    pub blocking_offset: i64,
+    /// Version 1.
+    pub is_limit_reached: bool,
+}
+
+impl Default for DescribedWaiting {
+    fn default() -> Self {
+        Self { backoff: -1, delayed: -1, blocked: -1, next_due_ms: -1, blocking_offset: -1, is_limit_reached: false }
+    }
+}
+
+impl DescribedWaiting {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            backoff: r.i64()?,
+            delayed: r.i64()?,
+            blocked: r.i64()?,
+            next_due_ms: r.i64()?,
+            blocking_offset: r.i64()?,
+            is_limit_reached: r.bool()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.backoff);
+        w.i64(self.delayed);
+        w.i64(self.blocked);
+        w.i64(self.next_due_ms);
+        w.i64(self.blocking_offset);
+        w.bool(self.is_limit_reached);
+        w.uvarint(0);
+        Ok(())
     }
 }

@@ -34,6 +34,8 @@ pub struct FetchRequest {
     pub cluster_id: Option<Str>,
     /// Versions 15-18, tag 1.
     pub replica_state: ReplicaState,
+    /// Versions 12-18, tag 10000, dropped in others.
+    pub ignores_delay: bool,
 }
 
 impl Default for FetchRequest {
@@ -51,6 +53,7 @@ impl Default for FetchRequest {
             rack_id: Str::default(),
             cluster_id: None,
             replica_state: ReplicaState::default(),
+            ignores_delay: false,
         }
     }
 }
@@ -79,6 +82,7 @@ impl Message for FetchRequest {
             rack_id: if version >= 11 { r.string(flexible)? } else { Str::default() },
             cluster_id: None,
             replica_state: ReplicaState::default(),
+            ignores_delay: false,
         };
         if flexible {
             for _ in 0..r.tagged_field_count()? {
@@ -86,6 +90,7 @@ impl Message for FetchRequest {
                 match tag {
                     0 => value.cluster_id = r.nullable_string(true)?,
                     1 if version >= 15 => value.replica_state = ReplicaState::decode(r, version)?,
+                    10000 => value.ignores_delay = r.bool()?,
                     _ => r.skip_tagged_field(end)?,
                 }
                 r.end_tagged_field(tag, end)?;
@@ -131,12 +136,19 @@ impl Message for FetchRequest {
         if flexible {
             let has_cluster_id = self.cluster_id.is_some();
             let has_replica_state = version >= 15 && self.replica_state != ReplicaState::default();
-            w.uvarint(u32::from(has_cluster_id) + u32::from(has_replica_state));
+            let has_ignores_delay = self.ignores_delay;
+            w.uvarint(u32::from(has_cluster_id) + u32::from(has_replica_state) + u32::from(has_ignores_delay));
             if has_cluster_id {
                 w.tagged_field(0, |w| w.nullable_string(self.cluster_id.as_ref(), true))?;
             }
             if has_replica_state {
                 w.tagged_field(1, |w| self.replica_state.encode(w, version))?;
+            }
+            if has_ignores_delay {
+                w.tagged_field(10000, |w| {
+                    w.bool(self.ignores_delay);
+                    Ok(())
+                })?;
             }
         }
         Ok(())

@@ -46,6 +46,9 @@ settings! {
     DELETE_RETENTION_MS: i64 = "delete.retention.ms", long(0), "86400000", Running, Live,
         &[same(node::LOG_CLEANER_DELETE_RETENTION_MS)];
         "How long a compacted topic retains tombstones."
+    DELIVERY_DELAY_MS: i64 = "delivery.delay.ms", long(-1), "-1", Running, Live WhereSet;
+        "How long after its timestamp a record becomes available to consumers. With 0, only records with a future \
+         timestamp wait; -1 disables the delay. Must be less than retention.ms. Not supported for compacted topics."
     DURABILITY: Durability = "durability", one_of(&["flushed", "written"]), "flushed", Running, Live,
         &[same(node::LOG_DURABILITY)];
         "Durability of writes with acks=all: flushed (on disk, as after fsync) or written (in the page cache) on \

@@ -245,6 +245,10 @@ fn kafka_gets_back_what_it_had() {
     image.replay_record(&MetadataRecord::SetConfig { resource, key: "durability".into(), value });
     let (export, after) = exported(&image, false);
     assert_one(&export.findings.losses, "durability");
+    let (mut delayed, _) = imported(&before);
+    let settings = [("delivery.delay.ms".into(), "0".into())];
+    delayed.configs.insert(ConfigResource::topic("orders"), std::sync::Arc::new(settings.into()));
+    assert_one(&exported(&delayed, false).0.findings.losses, "of orders is left out: Kafka delivers all records");
     assert!(after.position.epoch > before.position.epoch && after.position.end_offset > 101);
     assert!(after.brokers.values().map(|it| (it.broker_epoch, it.fenced)).eq([(11, true), (12, true), (13, true)]));
     let partition = &after.topics[&TopicId(ORDERS)].partitions[&0];

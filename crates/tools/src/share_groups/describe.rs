@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
-use raftsman_client::{Client, ShareGroupDescription, ShareOffset};
+use chrono::DateTime;
+use raftsman_client::{Client, ShareGroupDescription, ShareOffset, WaitingRecords};
 use raftsman_types::TopicPartition;
 
 use super::arguments::ShareGroupsArguments;
@@ -11,6 +12,10 @@ use crate::consumer_groups::assignment;
 use crate::failure::Failure;
 use crate::kafka::{Table, TableStyle};
 use crate::output::{complain, say};
+
+/// Kafka's tool lacks these columns, so they appear only if the group or one of its topics lets records wait.
+const WAITING_COLUMNS: [(&str, usize); 6] =
+    [("BACKOFF", 8), ("DELAYED", 8), ("BEHIND-KEY", 11), ("NEXT-DUE", 21), ("BLOCKING-OFFSET", 16), ("AT-LIMIT", 0)];
 
 /// Describes the groups, each in a table of its own with an empty line above.
 pub async fn describe(client: &Client, arguments: &ShareGroupsArguments) -> Result<ExitCode, Failure> {
@@ -80,16 +85,42 @@ fn state(client: &Client, described: &ShareGroupDescription, is_verbose: bool) -
 fn offsets(group: &str, offsets: BTreeMap<TopicPartition, ShareOffset>, is_verbose: bool) -> Table {
     let mut columns = vec![("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10)];
     columns.extend(is_verbose.then_some(("LEADER-EPOCH", 13)));
-    columns.extend([("START-OFFSET", 13), ("LAG", 0)]);
+    columns.push(("START-OFFSET", 13));
+    let shows_waiting = is_verbose && offsets.values().any(|offset| offset.may_wait);
+    if shows_waiting {
+        columns.push(("LAG", 10));
+        columns.extend(WAITING_COLUMNS);
+    } else {
+        columns.push(("LAG", 0));
+    }
     let mut table = Table::new(TableStyle::Blanks, &columns);
-    let known = |number: Option<i64>| number.map_or_else(|| "-".to_owned(), |number| number.to_string());
     for (at, offset) in offsets {
         let mut row = vec![group.to_owned(), at.topic.to_string(), at.partition.to_string()];
         row.extend(is_verbose.then(|| known(offset.leader_epoch.map(i64::from))));
         row.extend([known(offset.start), known(offset.lag)]);
+        if shows_waiting {
+            let absent = if offset.may_wait { "unknown" } else { "-" };
+            row.extend(offset.waiting.map_or_else(|| WAITING_COLUMNS.map(|_| absent.to_owned()), waiting_cells));
+        }
         table.push_row(row);
     }
     table
+}
+
+fn waiting_cells(waiting: WaitingRecords) -> [String; 6] {
+    let next_due = waiting.next_due_ms.and_then(|due_ms| DateTime::from_timestamp(due_ms / 1000, 0));
+    [
+        waiting.backoff.to_string(),
+        waiting.delayed.to_string(),
+        waiting.blocked.to_string(),
+        next_due.map_or_else(|| known(waiting.next_due_ms), |due| format!("{due:?}")),
+        known(waiting.blocking_offset),
+        waiting.is_limit_reached.to_string(),
+    ]
+}
+
+fn known(number: Option<i64>) -> String {
+    number.map_or_else(|| "-".to_owned(), |number| number.to_string())
 }
 
 #[cfg(test)]
@@ -99,8 +130,8 @@ mod tests {
     #[test]
     fn the_tables_are_kafkas() {
         let at = |partition| TopicPartition { topic: "orders".into(), partition };
-        let known = ShareOffset { start: Some(7), lag: Some(3), leader_epoch: Some(2) };
-        let all = BTreeMap::from([(at(0), known), (at(1), ShareOffset { start: None, lag: None, leader_epoch: None })]);
+        let known = ShareOffset { start: Some(7), lag: Some(3), leader_epoch: Some(2), ..Default::default() };
+        let all = BTreeMap::from([(at(0), known), (at(1), ShareOffset::default())]);
         assert_eq!(
             offsets("g", all.clone(), false).lines(),
             [

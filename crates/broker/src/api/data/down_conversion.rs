@@ -1,10 +1,12 @@
 //! Converts records for consumers older than Kafka 0.11, which only know the formats before v2.
 
 use bytes::Bytes;
+use raftsman_log::Transfer;
 use raftsman_net::panics::contain;
 use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, DownConverter, LegacyFormat, split_batches};
 use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 
+use super::delays::DueReader;
 use crate::api::Context;
 use raftsman_replica::{FetchRead, Fetched, Isolation};
 
@@ -60,7 +62,8 @@ pub(crate) async fn convert(
             at_least_one: true,
             isolation: params.isolation,
         };
-        let next = ctx.state.replicas.await_fetch(at, read).await.map_err(|error| error.error_code())?;
+        let next =
+            DueReader::new(false).fetch(ctx, at, read, Transfer::Copy).await.map_err(|error| error.error_code())?;
         fetched.chunks = next.chunks;
         fetched.next_offset = next.next_offset;
     }

@@ -1,3 +1,4 @@
+mod delays;
 pub(super) mod delete_records;
 pub(super) mod describe_producers;
 pub(super) mod down_conversion;

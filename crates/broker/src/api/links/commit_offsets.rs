@@ -225,6 +225,7 @@ async fn commit(ctx: &Context, group: &LinkedGroup, offsets: &[LinkedOffset]) ->
         let partition = |it: &LinkedOffset| AlterShareGroupOffsetsRequestPartition {
             partition_index: it.partition,
             start_offset: it.offset,
+            ..Default::default()
         };
         let topics = by_topic.filter_map(|all| {
             let topic_name = Str::copy_from(&image.topic(TopicId(all[0].topic_id))?.name);
@@ -256,8 +257,12 @@ async fn stored_offsets(ctx: &Context, group: &LinkedGroup) -> Result<(StoredOff
     let mut stored = StoredOffsets::new();
     if group.is_share {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics: None }];
-        let described =
-            describe_share_group_offsets::handle(ctx, DescribeShareGroupOffsetsRequest { groups }, 0).await?;
+        let described = describe_share_group_offsets::handle(
+            ctx,
+            DescribeShareGroupOffsetsRequest { groups, only_waiting: false },
+            0,
+        )
+        .await?;
         for topic in described.groups.iter().flat_map(|group| &group.topics) {
             for it in &topic.partitions {
                 stored.insert((topic.topic_id, it.partition_index), (it.start_offset, Str::default()));

@@ -1,16 +1,20 @@
 //! AlterShareGroupOffsets (key 91): sets the offsets of a share group without members (KIP-932).
 
 use raftsman_coordinator::groups::ShareTopicsChange;
-use raftsman_coordinator::share_state::Action;
+use raftsman_coordinator::share_state::{ACKNOWLEDGED, Action, Change, NOT_BEGUN, StateBatch};
+use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_share_group_offsets::{
-    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestTopic, AlterShareGroupOffsetsResponse,
-    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+    AlterShareGroupOffsetsResponse, AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
+
+/// More ranges than a leader can have between its waiting and acquired records.
+const MAX_FINISHED_RANGES: usize = 40_000;
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
@@ -41,10 +45,9 @@ pub async fn handle(
     for (topic, id) in topics {
         let mut partitions = Vec::new();
         for asked in &topic.partitions {
-            let action = Action::Initialize { state_epoch: epoch, start: asked.start_offset };
             let error = match id {
                 Ok(id) if has_partition(ctx, id, asked.partition_index) => {
-                    ask(ctx, &group, id, asked.partition_index, action).await.err().unwrap_or(ErrorCode::None)
+                    reset(ctx, &group, id, asked, epoch).await.err().unwrap_or(ErrorCode::None)
                 }
                 Ok(_) => ErrorCode::UnknownTopicOrPartition,
                 Err(error) => error,
@@ -62,6 +65,48 @@ pub async fn handle(
         responses.push(AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id, partitions });
     }
     Ok(AlterShareGroupOffsetsResponse { responses, ..Default::default() })
+}
+
+/// Stores a partition's start offset, and the finished ranges that a restore from a backup sends with it.
+async fn reset(
+    ctx: &Context,
+    group: &Str,
+    topic: Uuid,
+    asked: &AlterShareGroupOffsetsRequestPartition,
+    state_epoch: i32,
+) -> Result<(), ErrorCode> {
+    let send = |action| ask(ctx, group, topic, asked.partition_index, action);
+    let start = asked.start_offset;
+    if asked.finished_ranges.is_empty() {
+        return send(Action::Initialize { state_epoch, start }).await.map(drop);
+    }
+    let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
+    // The start offset is written together with the ranges, so that an interrupted restore can be repeated.
+    send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
+    let leader_epoch = send(Action::Summarize).await?.map_or(0, |stored| stored.leader_epoch);
+    send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)
+}
+
+/// Returns `None` unless the ranges are sorted, disjoint, and not below the start offset.
+fn finished_batches(asked: &AlterShareGroupOffsetsRequestPartition) -> Option<Vec<StateBatch>> {
+    if asked.start_offset < 0 || asked.finished_ranges.len() > MAX_FINISHED_RANGES {
+        return None;
+    }
+    let mut next = asked.start_offset;
+    let mut batches = Vec::new();
+    for range in &asked.finished_ranges {
+        if !(next..=range.last_offset).contains(&range.first_offset) {
+            return None;
+        }
+        next = range.last_offset.checked_add(1)?;
+        batches.push(StateBatch {
+            first: range.first_offset,
+            last: range.last_offset,
+            state: ACKNOWLEDGED,
+            deliveries: 1,
+        });
+    }
+    Some(batches)
 }
 
 fn has_partition(ctx: &Context, topic: Uuid, partition: i32) -> bool {

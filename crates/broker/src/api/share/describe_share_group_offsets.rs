@@ -14,9 +14,10 @@ use raftsman_protocol::messages::describe_share_group_offsets::{
 };
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_replica::Isolation;
-use raftsman_types::{ErrorCode, Offset, TopicIdPartition, Uuid};
+use raftsman_types::{ErrorCode, Offset, TopicId, TopicIdPartition, Uuid};
 
 use super::offsets::{ask, topics_of};
+use super::waiting;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
@@ -32,16 +33,18 @@ pub async fn handle(
     request: DescribeShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<DescribeShareGroupOffsetsResponse, CloseReason> {
-    let groups = join_all(request.groups.into_iter().map(|asked| describe(ctx, asked))).await;
+    let groups = join_all(request.groups.into_iter().map(|asked| describe(ctx, asked, request.only_waiting))).await;
     Ok(DescribeShareGroupOffsetsResponse { groups, ..Default::default() })
 }
 
 async fn describe(
     ctx: &Context,
     asked: DescribeShareGroupOffsetsRequestGroup,
+    only_waiting: bool,
 ) -> DescribeShareGroupOffsetsResponseGroup {
     let group_id = asked.group_id.clone();
     let known = match ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
+        true if only_waiting => Ok(Default::default()),
         true => topics_of(ctx, &group_id, ShareTopicsChange::default()).await,
         false => Err(ErrorCode::GroupAuthorizationFailed),
     };
@@ -67,7 +70,8 @@ async fn describe(
             true => image.topic_by_name(&topic_name).map(|topic| topic.id.0).ok_or(ErrorCode::UnknownTopicOrPartition),
             false => Err(ErrorCode::TopicAuthorizationFailed),
         };
-        let partitions = partitions.iter().map(|index| describe_one(ctx, &group_id, &topic_name, found, *index));
+        let partitions =
+            partitions.iter().map(|index| describe_one(ctx, &group_id, &topic_name, found, *index, only_waiting));
         DescribeShareGroupOffsetsResponseTopic {
             partitions: join_all(partitions).await,
             topic_id: found.unwrap_or(Uuid::ZERO),
@@ -84,20 +88,27 @@ async fn describe_one(
     name: &Str,
     topic: Result<Uuid, ErrorCode>,
     partition_index: i32,
+    only_waiting: bool,
 ) -> DescribeShareGroupOffsetsResponsePartition {
     let none =
         DescribeShareGroupOffsetsResponsePartition { partition_index, start_offset: NOT_BEGUN, ..Default::default() };
-    let stored = match topic {
-        Ok(topic) => ask(ctx, group, topic, partition_index, Action::Summarize).await.map(|stored| (topic, stored)),
-        Err(error) => Err(error),
-    };
-    let (topic, stored) = match stored {
-        Ok((topic, Some(stored))) if stored.start > NOT_BEGUN => (topic, stored),
-        Ok(_) => return none,
+    let at = match topic {
+        Ok(topic) => TopicIdPartition { topic_id: TopicId(topic), partition: partition_index },
         Err(error) => return DescribeShareGroupOffsetsResponsePartition { error_code: error.code(), ..none },
     };
-    let at = TopicIdPartition { topic_id: raftsman_types::TopicId(topic), partition: partition_index };
-    let lag = match latest(ctx, name, at).await {
+    if only_waiting {
+        let waiting = waiting::describe_local(ctx, group, at).unwrap_or_default();
+        return DescribeShareGroupOffsetsResponsePartition { waiting, ..none };
+    }
+    let may_wait = waiting::may_wait(ctx, group, at);
+    let stored = match ask(ctx, group, at.topic_id.0, partition_index, Action::Summarize).await {
+        Ok(Some(stored)) if stored.start > NOT_BEGUN => stored,
+        Ok(_) => return DescribeShareGroupOffsetsResponsePartition { may_wait, ..none },
+        Err(error) => return DescribeShareGroupOffsetsResponsePartition { error_code: error.code(), ..none },
+    };
+    let latest = latest(ctx, name, at).await;
+    let waiting = if may_wait && latest.is_some() { waiting::ask_leader(ctx, group, name, at).await } else { None };
+    let lag = match latest {
         Some(latest) if stored.finished_count >= 0 => (latest - stored.start - i64::from(stored.finished_count)).max(0),
         _ => -1,
     };
@@ -105,6 +116,8 @@ async fn describe_one(
         start_offset: stored.start,
         leader_epoch: stored.leader_epoch,
         lag,
+        may_wait,
+        waiting: waiting.unwrap_or_default(),
         ..none
     }
 }

@@ -10,6 +10,7 @@ pub(super) mod share_fetch;
 pub(super) mod share_group_describe;
 pub(super) mod share_group_heartbeat;
 pub(super) mod state;
+mod waiting;
 
 use raftsman_metadata::features;
 use raftsman_protocol::Str;

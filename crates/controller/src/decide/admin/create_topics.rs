@@ -277,7 +277,8 @@ fn check_configs(
     // As in Kafka, a topic without overrides is not rejected for conflicts among the cluster's defaults.
     if !configs.is_empty() {
         check_tiering(context, image, &Settings::new(), &configs)?;
-        image.check_topic_settings(&configs, &context.settings.file).map_err(|error| invalid(error.to_string()))?;
+        let checked = image.check_topic_settings(&topic.name, &configs, &context.settings.file);
+        checked.map_err(|error| invalid(error.to_string()))?;
     }
     check_size(configs.iter().map(|(key, value)| (&**key, &**value)))?;
     Ok(configs)

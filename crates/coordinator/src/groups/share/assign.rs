@@ -37,6 +37,7 @@ pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Ve
         }
     }
     share_with_the_rest(readers, counts, &mut assigned);
+    even_out(readers, counts, &subscribers, &mut assigned);
     assigned
 }
 
@@ -59,6 +60,56 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
         of_topic.remove(&(least, partition));
         of_topic.insert((least + 1, partition));
     }
+}
+
+/// Adds members to the partitions that have fewer than the others, so that a further member relieves all partitions.
+/// Members that already have help are added first, which passes their spare capacity on.
+fn even_out(
+    readers: &[Reader<'_>],
+    counts: &BTreeMap<Uuid, i32>,
+    subscribers: &BTreeMap<Uuid, Vec<usize>>,
+    assigned: &mut [Partitions],
+) {
+    let wanted = members_per_partition(readers, counts);
+    let mut members: BTreeMap<(Uuid, i32), Vec<usize>> = BTreeMap::new();
+    let mut loads = vec![0_usize; readers.len()];
+    for (index, given) in assigned.iter().enumerate() {
+        for (topic, partitions) in given {
+            loads[index] += partitions.len();
+            if wanted[topic] > 1 {
+                partitions.iter().for_each(|partition| members.entry((*topic, *partition)).or_default().push(index));
+            }
+        }
+    }
+    let complete = members.iter().filter(|((topic, _), present)| present.len() >= wanted[topic]);
+    let mut helped: BTreeSet<usize> = complete.flat_map(|(_, present)| present).copied().collect();
+    for ((topic, partition), present) in members {
+        let is_in = |partitions: &Partitions| partitions.get(&topic).is_some_and(|of| of.contains(&partition));
+        for _ in present.len()..wanted[&topic] {
+            let others = subscribers[&topic].iter().copied().filter(|index| !is_in(&assigned[*index]));
+            let rank =
+                |index: &usize| (loads[*index], !helped.contains(index), !readers[*index].target.is_some_and(is_in));
+            let Some(index) = others.min_by_key(rank) else { break };
+            assigned[index].entry(topic).or_default().insert(partition);
+            loads[index] += 1;
+        }
+        helped.extend(present);
+    }
+}
+
+/// For each topic, the members per partition if every member divides itself evenly among the partitions that it
+/// subscribes to, rounded up. With equal subscriptions, this is Kafka's `ceil(members / partitions)`.
+fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> BTreeMap<Uuid, usize> {
+    const ONE_MEMBER: u64 = 1 << 32;
+    let mut shares: BTreeMap<Uuid, u64> = BTreeMap::new();
+    for reader in readers {
+        let known = reader.topics.iter().filter_map(|topic| counts.get(topic));
+        let partitions: u64 = known.map(|count| u64::from(count.unsigned_abs())).sum();
+        for topic in reader.topics {
+            *shares.entry(*topic).or_default() += ONE_MEMBER / partitions.max(1);
+        }
+    }
+    shares.into_iter().map(|(topic, share)| (topic, share.div_ceil(ONE_MEMBER) as usize)).collect()
 }
 
 impl Reader<'_> {

@@ -25,9 +25,36 @@ fn every_partition_has_a_reader_and_every_member_a_partition() {
     assert_eq!(counts(&two), [2, 2]);
     assert!(two[0].iter().all(|(topic, partitions)| partitions.is_subset(&alone[0][topic])));
     let five = assign(&[read(&both), read(&both), read(&both), read(&one), read(&one)], &topics);
-    assert_eq!(counts(&five), [1, 1, 1, 1, 1]);
+    assert_eq!(counts(&five), [2, 1, 1, 1, 1]);
     let all: BTreeSet<(Uuid, i32)> =
         five.iter().flatten().flat_map(|(topic, partitions)| partitions.iter().map(|at| (*topic, *at))).collect();
     assert_eq!(all.len(), 4);
     assert_eq!(counts(&assign(&[read(&one)], &BTreeMap::from([(A, 3)]))), [0]);
+}
+
+#[test]
+fn a_further_member_relieves_all_partitions() {
+    let topics = BTreeSet::from([A]);
+    for partitions in 1..=7 {
+        let mut assigned: Vec<Partitions> = Vec::new();
+        for members in 1..=20_usize {
+            let readers =
+                Vec::from_iter((0..members).map(|index| Reader { topics: &topics, target: assigned.get(index) }));
+            assigned = assign(&readers, &BTreeMap::from([(A, partitions)]));
+            for partition in 0..partitions {
+                let sharing = assigned.iter().filter(|given| given[&A].contains(&partition)).count();
+                assert_eq!(sharing, members.div_ceil(partitions as usize), "{assigned:?}");
+            }
+            if members == partitions as usize + 1 {
+                // Members that only share with each other would gain nothing from the new member.
+                assert_eq!(
+                    BTreeSet::from_iter(&assigned).len(),
+                    if partitions == 1 { 1 } else { members },
+                    "{assigned:?}"
+                );
+            }
+            let loads = counts(&assigned);
+            assert!(loads.iter().max().unwrap() - loads.iter().min().unwrap() <= 1, "{assigned:?}");
+        }
+    }
 }

@@ -197,7 +197,7 @@ impl LinkChange<'_> {
             TopicConfig::validate(&config.key, &config.value).map_err(rejected)?;
             settings.insert((&config.key).into(), (&config.value).into());
         }
-        image.check_topic_settings(&settings, &self.call.context.settings.file).map_err(rejected)?;
+        image.check_topic_settings(&source.name, &settings, &self.call.context.settings.file).map_err(rejected)?;
         configs::check_size(settings.iter().map(|(key, value)| (&**key, &**value)))?;
         Ok(settings)
     }

@@ -1,0 +1,58 @@
+use std::collections::{BTreeMap, HashMap};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use raftsman_replica::Isolation;
+use raftsman_types::{Offset, TopicIdPartition};
+
+/// How long a timestamp is used without reading its batch again. An unclean election may replace the batch.
+const VALID_FOR: Duration = Duration::from_secs(5);
+/// How long after the last read an offset is still reported.
+const REPORTED_FOR: Duration = Duration::from_secs(30);
+const MAX_ENTRIES: usize = 50_000;
+
+/// The offsets at which consumers wait for a delayed batch, so that their fetches do not read the batch repeatedly.
+/// An entry can only postpone a read, and never makes a batch due.
+#[derive(Default)]
+pub struct BlockedOffsets(Mutex<HashMap<Position, Entry>>);
+
+/// A partition, an offset, and whether the consumer uses `read_committed`.
+type Position = (TopicIdPartition, Offset, bool);
+
+struct Entry {
+    timestamp_ms: i64,
+    read_at: Instant,
+}
+
+impl BlockedOffsets {
+    /// The largest timestamp of the batch at `offset`, if a fetch has recently stopped there.
+    pub(super) fn timestamp_at(&self, at: TopicIdPartition, offset: Offset, isolation: Isolation) -> Option<i64> {
+        let entries = self.0.lock();
+        let entry = entries.get(&(at, offset, isolation == Isolation::ReadCommitted))?;
+        (entry.read_at.elapsed() < VALID_FOR).then_some(entry.timestamp_ms)
+    }
+
+    pub(super) fn insert(&self, at: TopicIdPartition, offset: Offset, isolation: Isolation, timestamp_ms: i64) {
+        let mut entries = self.0.lock();
+        if entries.len() >= MAX_ENTRIES {
+            // Consumers that still wait add their entries again with their next fetch.
+            entries.clear();
+        }
+        let entry = Entry { timestamp_ms, read_at: Instant::now() };
+        entries.insert((at, offset, isolation == Isolation::ReadCommitted), entry);
+    }
+
+    /// For each partition, the latest timestamp at which a fetch has recently stopped, and its offset.
+    pub fn latest(&self) -> BTreeMap<TopicIdPartition, (i64, Offset)> {
+        let mut entries = self.0.lock();
+        let now = Instant::now();
+        entries.retain(|_, entry| now < entry.read_at + REPORTED_FOR);
+        let mut latest = BTreeMap::new();
+        for ((at, offset, _), entry) in entries.iter() {
+            let batch = (entry.timestamp_ms, *offset);
+            let known = latest.entry(*at).or_insert(batch);
+            *known = batch.max(*known);
+        }
+        latest
+    }
+}

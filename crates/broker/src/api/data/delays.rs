@@ -1,0 +1,130 @@
+//! `delivery.delay.ms` for ordinary consumers. Such a consumer has one position in a partition, so its fetch ends
+//! before the first batch that is not due. Due times come from the batch headers, so nothing is stored.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use raftsman_log::Transfer;
+use raftsman_records::BatchHeader;
+use raftsman_replica::{FetchError, FetchRead, Fetched};
+use raftsman_types::TopicIdPartition;
+use tokio::time::Instant;
+
+use crate::api::Context;
+
+/// A read of a delayed topic starts at this size and grows while all batches are due. Otherwise a consumer would read
+/// a megabyte of waiting records for each batch that becomes due.
+const FIRST_READ_BYTES: usize = 4 << 10;
+const READ_GROWTH: usize = 8;
+/// A waiting fetch checks again after this long, because the wall clock or the topic's delay may have changed.
+const MAX_SLEEP_MS: i64 = 1000;
+const NEVER: i64 = i64::MAX;
+
+/// Reads the due records for one fetch request, and remembers when more become due.
+pub(super) struct DueReader {
+    /// Whether the client copies or inspects the log, as cluster links and the console do.
+    ignores_delay: bool,
+    next_due_ms: AtomicI64,
+}
+
+impl DueReader {
+    pub fn new(ignores_delay: bool) -> DueReader {
+        DueReader { ignores_delay, next_due_ms: AtomicI64::new(NEVER) }
+    }
+
+    /// Reads the batches that are due. If any were left out, the result `is_pending`.
+    pub async fn fetch(
+        &self,
+        ctx: &Context,
+        at: TopicIdPartition,
+        read: FetchRead,
+        transfer: Transfer,
+    ) -> Result<Fetched, FetchError> {
+        match self.delay_ms(ctx, at) {
+            None => ctx.state.replicas.await_transfer(at, read, transfer).await,
+            Some(delay_ms) => Box::pin(self.fetch_delayed(ctx, at, read, delay_ms)).await,
+        }
+    }
+
+    /// When to repeat the reads since the last call, at the latest at `deadline`.
+    pub fn take_wakeup(&self, ctx: &Context, deadline: Instant) -> Instant {
+        let due_ms = self.next_due_ms.swap(NEVER, Ordering::Relaxed);
+        if due_ms == NEVER {
+            return deadline;
+        }
+        let sleep_ms = due_ms.saturating_sub(ctx.state.replicas.wall_time().0).clamp(1, MAX_SLEEP_MS);
+        deadline.min(Instant::now() + Duration::from_millis(sleep_ms.unsigned_abs()))
+    }
+
+    fn delay_ms(&self, ctx: &Context, at: TopicIdPartition) -> Option<i64> {
+        let image = ctx.state.metadata.load();
+        image.delivery_delay_ms(image.topic(at.topic_id)?).filter(|_| !self.ignores_delay)
+    }
+
+    async fn fetch_delayed(
+        &self,
+        ctx: &Context,
+        at: TopicIdPartition,
+        read: FetchRead,
+        delay_ms: i64,
+    ) -> Result<Fetched, FetchError> {
+        let replicas = &ctx.state.replicas;
+        let blocked = &ctx.state.blocked_offsets;
+        let due_until_ms = replicas.wall_time().0.saturating_sub(delay_ms);
+        let wait_for = |timestamp_ms: i64, fetched: Fetched| {
+            self.next_due_ms.fetch_min(timestamp_ms.saturating_add(delay_ms), Ordering::Relaxed);
+            Fetched { is_pending: true, ..fetched }
+        };
+        let known = blocked.timestamp_at(at, read.fetch_offset, read.isolation);
+        if let Some(timestamp_ms) = known.filter(|timestamp_ms| *timestamp_ms > due_until_ms) {
+            let offsets = replicas.await_fetch(at, FetchRead { max_bytes: 0, at_least_one: false, ..read }).await?;
+            return Ok(wait_for(timestamp_ms, offsets));
+        }
+        let mut max_bytes = FIRST_READ_BYTES.min(read.max_bytes);
+        loop {
+            let mut fetched = replicas.await_fetch(at, FetchRead { max_bytes, ..read }).await?;
+            if let Some(waiting) = truncate_to_due(&mut fetched, due_until_ms) {
+                fetched.next_offset = waiting.base_offset.max(read.fetch_offset);
+                blocked.insert(at, fetched.next_offset, read.isolation, waiting.max_timestamp);
+                return Ok(wait_for(waiting.max_timestamp, fetched));
+            }
+            let is_at_end = fetched.next_offset >= fetched.end_for(read.isolation);
+            if is_at_end || fetched.is_pending || max_bytes == read.max_bytes {
+                return Ok(fetched);
+            }
+            max_bytes = max_bytes.saturating_mul(READ_GROWTH).min(read.max_bytes);
+        }
+    }
+}
+
+/// Removes the first batch with a timestamp after `due_until_ms` and all later batches, and returns its header. Batches
+/// that the application never sees are always due: markers, empty batches, and aborted ones under `read_committed`.
+fn truncate_to_due(fetched: &mut Fetched, due_until_ms: i64) -> Option<BatchHeader> {
+    let is_aborted = |header: &BatchHeader| {
+        let mut aborted = fetched.aborted.iter().flatten().filter(|it| it.producer_id == header.producer_id);
+        header.is_transactional() && aborted.any(|it| (it.first_offset..it.last_offset).contains(&header.base_offset))
+    };
+    let must_wait = |header: &BatchHeader| {
+        header.max_timestamp > due_until_ms && header.record_count > 0 && !header.is_control() && !is_aborted(header)
+    };
+    let mut chunks = fetched.chunks.iter().enumerate();
+    let (index, (position, header)) = chunks.find_map(|(index, chunk)| Some((index, find_batch(chunk, must_wait)?)))?;
+    fetched.chunks[index].truncate(position);
+    fetched.chunks.truncate(index + usize::from(position > 0));
+    if let Some(aborted) = &mut fetched.aborted {
+        aborted.retain(|it| it.first_offset < header.base_offset);
+    }
+    Some(header)
+}
+
+/// The position and header of the first batch that matches. A chunk has only whole batches.
+pub(super) fn find_batch(chunk: &[u8], matches: impl Fn(&BatchHeader) -> bool) -> Option<(usize, BatchHeader)> {
+    let mut position = 0;
+    loop {
+        let header = BatchHeader::parse(chunk.get(position..)?).ok()?;
+        if matches(&header) {
+            return Some((position, header));
+        }
+        position += header.size_in_bytes();
+    }
+}

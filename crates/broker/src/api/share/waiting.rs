@@ -1,0 +1,57 @@
+//! The waiting records in a DescribeShareGroupOffsets response. Only the partition leader knows them, so the group
+//! coordinator sends it the same request with `only_waiting`.
+
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
+    DescribedWaiting,
+};
+use raftsman_types::TopicIdPartition;
+
+use crate::api::Context;
+use crate::share::ShareGroupSettings;
+
+const VERSION: i16 = 1;
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Whether the group has a backoff or key order, or the topic has a delay.
+pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> bool {
+    let image = ctx.state.metadata.load();
+    let rules = ShareGroupSettings::rules(&image, group_id, at.topic_id);
+    let limits = ShareGroupSettings::of(&image, &ctx.state.config.share, group_id).limits;
+    rules.delay_ms.is_some() || rules.is_ordered || !limits.backoff.is_zero()
+}
+
+/// Returns `None` unless this broker leads the partition and has loaded its state.
+pub(super) fn describe_local(ctx: &Context, group_id: &Str, at: TopicIdPartition) -> Option<DescribedWaiting> {
+    let summary = ctx.state.share.waiting(group_id, at)?;
+    Some(DescribedWaiting {
+        backoff: summary.backoff,
+        delayed: summary.delayed,
+        blocked: summary.blocked,
+        next_due_ms: summary.next_due.map_or(-1, |due| due.0),
+        blocking_offset: summary.blocking_offset.unwrap_or(-1),
+        is_limit_reached: summary.is_limit_reached,
+    })
+}
+
+/// Returns `None` if the partition has no leader, or the leader does not respond.
+pub(super) async fn ask_leader(
+    ctx: &Context,
+    group_id: &Str,
+    topic_name: &Str,
+    at: TopicIdPartition,
+) -> Option<DescribedWaiting> {
+    let leader = ctx.state.metadata.load().partition(at)?.leader?;
+    if leader == ctx.state.config.node_id {
+        return describe_local(ctx, group_id, at);
+    }
+    let topic =
+        DescribeShareGroupOffsetsRequestTopic { topic_name: topic_name.clone(), partitions: vec![at.partition] };
+    let group = DescribeShareGroupOffsetsRequestGroup { group_id: group_id.clone(), topics: Some(vec![topic]) };
+    let request = DescribeShareGroupOffsetsRequest { groups: vec![group], only_waiting: true };
+    let mut response = ctx.state.transactions.peers().ask(leader, &request, VERSION, TIMEOUT).await.ok()?;
+    Some(response.groups.pop()?.topics.pop()?.partitions.pop()?.waiting)
+}

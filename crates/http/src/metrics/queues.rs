@@ -1,0 +1,50 @@
+use raftsman_broker::api::BrokerState;
+
+use super::page::{Label, Page};
+use super::table::*;
+
+pub(super) fn write(page: &mut Page, broker: &BrokerState) {
+    share_partitions(page, broker);
+    page.value(&SHARE_WAITING_REMOVED, broker.share.removed_waiting_records());
+    delayed_consumers(page, broker);
+}
+
+fn share_partitions(page: &mut Page, broker: &BrokerState) {
+    let image = broker.metadata.load();
+    let mut labelled = Vec::new();
+    for (group, at, waiting) in broker.share.all_waiting() {
+        let Some(topic) = image.topic(at.topic_id) else { continue };
+        for (reason, count) in [("backoff", waiting.backoff), ("delay", waiting.delayed), ("key", waiting.blocked)] {
+            let labels = [Label::Text(&group), Label::Text(&topic.name), at.partition.into(), reason.into()];
+            page.sample(&SHARE_WAITING, labels, count);
+        }
+        let labels = [Label::Text(&group), Label::Text(&topic.name), at.partition.into()];
+        labelled.push((Page::labels(&SHARE_WAITING_LIMIT, labels), waiting));
+    }
+    for (labels, waiting) in &labelled {
+        page.sample_of(&SHARE_WAITING_LIMIT, labels, u8::from(waiting.is_limit_reached));
+    }
+    for (labels, due) in labelled.iter().filter_map(|(labels, waiting)| Some((labels, waiting.next_due?))) {
+        page.sample_of(&SHARE_NEXT_DUE, labels, due.0 / 1000);
+    }
+    for (labels, offset) in labelled.iter().filter_map(|(labels, waiting)| Some((labels, waiting.blocking_offset?))) {
+        page.sample_of(&SHARE_BLOCKING_OFFSET, labels, offset);
+    }
+}
+
+fn delayed_consumers(page: &mut Page, broker: &BrokerState) {
+    let image = broker.metadata.load();
+    let now = broker.replicas.wall_time();
+    let mut due_times = Vec::new();
+    for (at, (timestamp_ms, offset)) in broker.blocked_offsets.latest() {
+        let Some(topic) = image.topic(at.topic_id) else { continue };
+        let due_ms = image.delivery_delay_ms(topic).map(|delay_ms| timestamp_ms.saturating_add(delay_ms));
+        let Some(due_ms) = due_ms.filter(|due_ms| *due_ms > now.0) else { continue };
+        let labels = Page::labels(&DELAY_BLOCKING_OFFSET, [Label::Text(&topic.name), at.partition.into()]);
+        page.sample_of(&DELAY_BLOCKING_OFFSET, &labels, offset);
+        due_times.push((labels, due_ms));
+    }
+    for (labels, due_ms) in due_times {
+        page.sample_of(&DELAY_DUE, &labels, due_ms / 1000);
+    }
+}

@@ -1,0 +1,53 @@
+//! `delivery.delay.ms`, and the settings that it cannot be combined with.
+
+use raftsman_settings::{InvalidConfig, TopicConfig, topic};
+use raftsman_types::is_internal_topic;
+
+use crate::features::RAFTSMAN_METADATA_VERSION;
+use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings, StaticSettings, TopicImage};
+
+impl MetadataImage {
+    /// How long after its timestamp a record of the topic is due, or `None` if the topic does not delay records.
+    pub fn delivery_delay_ms(&self, topic: &TopicImage) -> Option<i64> {
+        delay_in(self.configs.get(&ConfigResource::topic(topic.name.clone()))?)
+    }
+
+    /// Checks all delayed topics, after a change of the broker defaults that they inherit.
+    ///
+    /// # Errors
+    /// A delayed topic would be compacted, or lose records before they are due.
+    pub fn check_delivery_delays(&self, file: &StaticSettings) -> Result<(), InvalidConfig> {
+        let mut topics = self.configs.iter().filter(|(of, _)| of.resource_type == ConfigResourceType::Topic);
+        topics.try_for_each(|(of, settings)| self.check_delivery_delay(&of.name, settings, file))
+    }
+
+    /// Checks the delay among a topic's settings against the values that the topic inherits on each broker.
+    pub(super) fn check_delivery_delay(
+        &self,
+        name: &str,
+        settings: &Settings,
+        file: &StaticSettings,
+    ) -> Result<(), InvalidConfig> {
+        if delay_in(settings).is_none() {
+            return Ok(());
+        }
+        if is_internal_topic(name) || name == "_schemas" {
+            return Err(InvalidConfig::Conflict(format!("The internal topic {name} cannot have delivery.delay.ms.")));
+        }
+        if self.feature_level(RAFTSMAN_METADATA_VERSION) < 4 {
+            return Err(InvalidConfig::Conflict(format!(
+                "Brokers of earlier releases ignore delivery.delay.ms. Upgrade all nodes, then run: kafka-features \
+                 --bootstrap-server HOST:PORT upgrade --feature {RAFTSMAN_METADATA_VERSION}=4"
+            )));
+        }
+        let overriding = self.brokers.keys().filter(|id| self.configs.contains_key(&ConfigResource::broker(**id)));
+        for broker in overriding.copied().map(Some).chain([None]) {
+            TopicConfig::from_values(|key| self.own_or_inherited(settings, key, broker, file))?.check_delay(name)?;
+        }
+        Ok(())
+    }
+}
+
+fn delay_in(settings: &Settings) -> Option<i64> {
+    topic::DELIVERY_DELAY_MS.set_in(settings).filter(|delay_ms| *delay_ms >= 0)
+}
