@@ -389,6 +389,19 @@ fn a_failed_write_back_affects_only_its_log() {
     assert_eq!(ends.iter().filter(|end| **end == 3).count(), 19, "{ends:?}");
 }
 
+#[test]
+fn a_volume_sync_does_not_hide_an_earlier_failed_sync() {
+    let fs = MemoryFs::new();
+    let dir = directory(&fs);
+    let (mut logs, tickets) = unflushed(&fs, &dir, 2);
+    let concurrent = logs[0].begin_flush().expect("something to flush");
+    fs.inject(FaultPlan { target: FaultTarget::Sync, skip: 0, fault: Fault::Error(std::io::ErrorKind::Other) });
+    assert!(concurrent.sync().is_err());
+    assert!(dir.sync_tickets(&tickets.iter().collect::<Vec<_>>()).is_err());
+    let flushed: Vec<_> = logs.iter_mut().zip(tickets).map(|(log, ticket)| log.complete_flush(ticket).ok()).collect();
+    assert_eq!(flushed, [None, Some(3)]);
+}
+
 /// Several logs that are synced one by one start their write-back together. Errors of that
 /// write-back must not be lost.
 #[test]
