@@ -335,5 +335,5 @@ async fn delayed_records_wait_until_the_delay_is_removed() {
     }
     assert_eq!(waiting(&sole).unwrap().delayed, 4);
     sole.set(&[("delivery.delay.ms", "-1")]);
-    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 2, 1)]);
+    assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(0, 3, 1)]);
 }

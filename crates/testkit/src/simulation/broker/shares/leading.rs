@@ -236,9 +236,9 @@ impl BrokerProcess {
             machine.set_wall_time(wall);
             machine.expire(now, limits);
             let mut has_read_ahead = false;
-            if let Some((from, count)) = machine.next_to_inspect(limits) {
+            if let Some((from, _)) = machine.next_to_inspect(limits) {
                 let (batches, found) = read(self.replicas.manager(), &origin, from, machine)?;
-                let inspection = inspect((&batches, &found), from, count as usize, rules, wall);
+                let inspection = inspect((&batches, &found), from, usize::MAX, rules, wall);
                 machine.inspect(limits, &inspection.map_err(|_| ErrorCode::CorruptMessage)?);
                 has_read_ahead = !batches.is_empty();
             }
