@@ -26,14 +26,21 @@ impl BoundedFs {
     }
 
     fn with_descriptor_retry<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
-        let mut tries = 0;
-        loop {
-            match open() {
-                Err(error) if is_out_of_files(&error) && tries < MAX_CLOSED_FILES && self.files.free_one() => {
-                    tries += 1
-                }
-                outcome => return outcome,
-            }
+        with_descriptor_retry(Some(&self.files), open)
+    }
+}
+
+/// Runs an operation that opens a file, and frees descriptors for it if the process has none left.
+pub(crate) fn with_descriptor_retry<T>(
+    files: Option<&Arc<OpenFiles>>,
+    open: impl Fn() -> io::Result<T>,
+) -> io::Result<T> {
+    let free_one = || files.is_some_and(|files| files.free_one());
+    let mut tries = 0;
+    loop {
+        match open() {
+            Err(error) if is_out_of_files(&error) && tries < MAX_CLOSED_FILES && free_one() => tries += 1,
+            outcome => return outcome,
         }
     }
 }

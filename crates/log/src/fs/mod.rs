@@ -17,6 +17,7 @@ mod volume;
 mod zero_copy;
 
 pub use bounded::BoundedFs;
+pub(crate) use bounded::with_descriptor_retry;
 pub use io_threads::IoThreads;
 pub use isolated::IsolatedFs;
 pub use links::{DanglingLink, Link};

@@ -197,6 +197,11 @@ impl PendingWrites {
         Ok(())
     }
 
+    /// Waits for a running write, and keeps flushes from writing until the result is dropped.
+    pub(super) fn pause(&self) -> impl Sized {
+        self.write_state.lock()
+    }
+
     fn all(&self) -> Vec<Bytes> {
         self.pieces.iter().map(|piece| piece.bytes.clone()).collect()
     }

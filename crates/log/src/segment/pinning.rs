@@ -9,7 +9,7 @@ use raftsman_types::Offset;
 use super::Segment;
 use super::pending::PendingWrites;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, MIN_PINNED_BYTES, PinnedBatches, ZeroCopyFile};
+use crate::fs::{File, MIN_PINNED_BYTES, PinnedBatches, ZeroCopyFile, with_descriptor_retry};
 use crate::storage::LogStorage;
 
 /// The most that is pinned in one step, so that a read that exceeds the pipe budget can still use a part of it.
@@ -40,9 +40,11 @@ impl Segment {
         if position >= *self.pinned_end.get_mut() {
             return Ok(());
         }
+        let file = self.file_to_write(storage)?;
         // No flush may write to the page while it is being detached.
-        self.write_deferred(storage, self.size)?;
-        self.file_to_write(storage)?.detach_page(position).context("truncate", &self.path(storage))
+        let _paused = self.pending.as_ref().map(PendingWrites::pause);
+        with_descriptor_retry(storage.fs.open_files(), || file.detach_page(position))
+            .context("truncate", &self.path(storage))
     }
 
     /// Closes the file unless it has verified batches, which only the open file knows. The limit on open files may

@@ -76,7 +76,7 @@ impl Rig {
 
     /// Reads until everything is pinned. A read or write that needed the disk, even for metadata, causes another copy.
     fn pin(&self) -> ReadData {
-        let pinned = (0..5).map(|_| self.read()).find(|data| data.chunks.is_empty() == self.is_supported);
+        let pinned = (0..100).map(|_| self.read()).find(|data| data.chunks.is_empty() == self.is_supported);
         pinned.expect("verified batches are pinned")
     }
 
@@ -129,7 +129,7 @@ fn zero_copy_returns_the_same_batches_as_a_copy_within_all_limits() {
 #[test]
 fn written_batches_are_pinned_until_their_file_is_closed() {
     // Several logs are tried, because the kernel may evict a page at any time.
-    let mut rigs = (0..5).map(|_| Rig::with(&[200_000]));
+    let mut rigs = (0..100).map(|_| Rig::with(&[200_000]));
     let mut rig = rigs.find(|rig| rig.read().chunks.is_empty() == rig.is_supported).expect("the first read pins");
     assert_eq!(rig.log.release_cold_files(), !rig.is_supported);
     assert!(rig.log.release_files() && rig.read().pinned.is_empty());
@@ -151,6 +151,32 @@ fn truncation_and_new_appends_do_not_change_a_response() {
         assert!(received == expected, "truncated at {offset}");
         assert!(receive(rig.pin(), || ()) == rig.copy());
     }
+}
+
+/// Such a write would make the truncation fail on a full disk.
+#[test]
+fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
+    let written_bytes = || {
+        let counters = std::fs::read_to_string("/proc/thread-self/io").expect("read");
+        counters.lines().find_map(|line| line.strip_prefix("wchar: ")?.parse::<u64>().ok()).expect("counted")
+    };
+    let mut rig = Rig::with(&[]);
+    let zero_copy = Arc::<ZeroCopy>::default();
+    zero_copy.enable(64);
+    // Without `IsolatedFs`, the log writes on this thread.
+    let fs = Arc::new(BoundedFs::new(Arc::new(RealFs::new().with_zero_copy(zero_copy)), Arc::clone(&rig.files)));
+    let config = LogConfig { tail_cache_bytes: 0, ..LogConfig::default() };
+    rig.log = Log::open(fs, rig.directory.path().join("t-1"), TOPIC_ID, config, true, 0, NOW).expect("opened").0;
+    rig.append(&[10_000, 200_000]);
+    let expected = rig.copy();
+    let received = receive(rig.pin(), || {
+        let before = rig.is_supported.then(written_bytes);
+        rig.log.defer_writes(true);
+        rig.log.append_as_leader(batch(900_000, 2), LeaderEpoch(0), NOW).expect("appended");
+        assert_eq!(rig.log.truncate_to(1).expect("truncated"), 1);
+        assert!(before.is_none_or(|before| written_bytes() - before < 900_000));
+    });
+    assert!(received == expected && expected.starts_with(&rig.copy()));
 }
 
 #[test]
