@@ -268,6 +268,7 @@ fn read_headers(
 
 /// Parses a length (-1 is null) and returns the range of that many bytes. The outer `None` means
 /// malformed input.
+#[inline(always)]
 fn read_range(reader: &mut VarintReader<'_>) -> Option<Option<Range<usize>>> {
     let length = reader.varint()?;
     if length < 0 {

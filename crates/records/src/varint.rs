@@ -26,7 +26,25 @@ impl<'a> VarintReader<'a> {
     }
 
     /// `None` if the number is truncated or exceeds 64 bits.
+    #[inline(always)]
     pub(crate) fn varlong(&mut self) -> Option<i64> {
+        // Nearly all numbers in a record have one or two bytes.
+        let value = match *self.bytes.get(self.position..)? {
+            [low @ 0..0x80, ..] => {
+                self.position += 1;
+                u64::from(low)
+            }
+            [low, high @ 0..0x80, ..] => {
+                self.position += 2;
+                u64::from(low & 0x7f) | u64::from(high) << 7
+            }
+            _ => self.unsigned_varlong()?,
+        };
+        Some(((value >> 1) as i64) ^ -((value & 1) as i64))
+    }
+
+    #[cold]
+    fn unsigned_varlong(&mut self) -> Option<u64> {
         let mut value: u64 = 0;
         for shift in (0..70).step_by(7) {
             let byte = self.byte()?;
@@ -35,13 +53,14 @@ impl<'a> VarintReader<'a> {
             }
             value |= u64::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {
-                return Some(((value >> 1) as i64) ^ -((value & 1) as i64));
+                return Some(value);
             }
         }
         None
     }
 
     /// A varint that must fit into 32 bits.
+    #[inline(always)]
     pub(crate) fn varint(&mut self) -> Option<i32> {
         i32::try_from(self.varlong()?).ok()
     }

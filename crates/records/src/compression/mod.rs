@@ -2,6 +2,7 @@
 
 mod lz4;
 mod snappy;
+mod zstd;
 
 use std::io::{self, Read, Write};
 
@@ -104,7 +105,7 @@ fn write_compressed(codec: Compression, level: Option<i32>, plain: &[u8]) -> io:
         }
         Compression::Snappy => snappy::compress_xerial(plain),
         Compression::Lz4 => lz4::compress(plain, level),
-        Compression::Zstd => zstd::stream::encode_all(plain, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL)),
+        Compression::Zstd => ::zstd::stream::encode_all(plain, level.unwrap_or(::zstd::DEFAULT_COMPRESSION_LEVEL)),
     }
 }
 
@@ -113,14 +114,12 @@ fn write_compressed(codec: Compression, level: Option<i32>, plain: &[u8]) -> io:
 pub fn decompress(codec: Compression, packed: &Bytes, limit: usize) -> Result<Bytes, CompressionError> {
     match codec {
         Compression::None => Ok(packed.clone()),
-        Compression::Gzip => {
-            bounded(codec, limit, |limit| read_bounded(flate2::read::MultiGzDecoder::new(&packed[..]), limit))
-        }
+        Compression::Gzip => bounded(codec, limit, |limit| {
+            read_bounded(flate2::bufread::MultiGzDecoder::new(&packed[..]), packed.len(), limit)
+        }),
         Compression::Snappy => snappy::decompress(packed, limit),
         Compression::Lz4 => bounded(codec, limit, |limit| lz4::decompress(&packed[..], limit)),
-        Compression::Zstd => bounded(codec, limit, |limit| {
-            zstd::stream::read::Decoder::with_buffer(&packed[..]).and_then(|decoder| read_bounded(decoder, limit))
-        }),
+        Compression::Zstd => bounded(codec, limit, |limit| zstd::decompress(packed, limit)),
     }
 }
 
@@ -151,8 +150,10 @@ fn bounded(
 }
 
 /// Reads at most `limit` + 1 bytes, so that the caller can detect a larger output.
-fn read_bounded(reader: impl Read, limit: usize) -> io::Result<Vec<u8>> {
-    let mut plain = Vec::new();
+fn read_bounded(reader: impl Read, packed_bytes: usize, limit: usize) -> io::Result<Vec<u8>> {
+    const TYPICAL_RATIO: usize = 6;
+    const MAX_INITIAL_BYTES: usize = 128 << 10;
+    let mut plain = Vec::with_capacity(packed_bytes.saturating_mul(TYPICAL_RATIO).min(MAX_INITIAL_BYTES).min(limit));
     reader.take(limit as u64 + 1).read_to_end(&mut plain)?;
     Ok(plain)
 }
