@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, Tools, WAIT_TIMEOUT, wait_until};
+use raftsman_testkit::{ClusterOptions, Tools, WAIT_TIMEOUT, apache_kafka, wait_until};
 
 use crate::meter::monotonic_ms;
 use crate::processes::start_cluster;
@@ -12,7 +12,8 @@ use crate::report::{Result, figure, spread};
 use crate::steady::{SteadyProducer, TOPIC};
 
 const PARTITIONS: i32 = 6;
-const KILLS: usize = 10;
+const KILLS: usize = 5;
+const KAFKA_KILLS: usize = 3;
 /// The time between two kills. It is longer than librdkafka's `reconnect.backoff.max.ms` (10 s).
 /// With a shorter one, the client's own backoff would delay its connections to restarted nodes,
 /// whatever the cluster does.
@@ -20,18 +21,23 @@ const SPACING: Duration = Duration::from_secs(12);
 const AIM: &str = "p50 250, max 1000 ms";
 
 pub fn run() -> Result {
-    figure("killed leader: kill to first new ack of its partitions", spread(kills(false)?, "ms"), AIM);
-    figure("the same when it is the active controller too", spread(kills(true)?, "ms"), AIM);
+    let raftsman = |of_controllers| kills(ClusterOptions::new(3, &[]), KILLS, of_controllers);
+    figure("killed leader: kill to first new ack of its partitions", spread(raftsman(false)?, "ms"), AIM);
+    figure("the same when it is the active controller too", spread(raftsman(true)?, "ms"), AIM);
+    // By default, a restarted Kafka broker leads again only after five minutes.
+    let mut kafka = ClusterOptions::new(3, &[("leader.imbalance.check.interval.seconds", "2")]);
+    kafka.program = Some(apache_kafka()?);
+    figure("killed leader in Apache Kafka", spread(kills(kafka, KAFKA_KILLS, false)?, "ms"), "");
     Ok(())
 }
 
-fn kills(of_controllers: bool) -> Result<Vec<f64>> {
-    let mut cluster = start_cluster(ClusterOptions::new(3, &[]));
+fn kills(options: ClusterOptions, count: usize, of_controllers: bool) -> Result<Vec<f64>> {
+    let mut cluster = start_cluster(options);
     let tools = cluster.tools();
     tools.create_topic(TOPIC, PARTITIONS as usize, 3);
     let producer = SteadyProducer::start(&cluster, PARTITIONS)?;
     let mut times = Vec::new();
-    for _ in 0..KILLS {
+    for _ in 0..count {
         let mut led = partitions_by_leader(&tools)?;
         let victim = match of_controllers {
             true => tools.active_controller()?,

@@ -40,17 +40,28 @@ impl BulkLoad<'_> {
         Ok([self.write_large_batches()?, self.run(python("bench/consume.py"), &["fetch.queue.backoff.ms=10"])?.0])
     }
 
+    pub fn read_with_defaults(&self) -> Result<Cost> {
+        Ok(self.run(python("bench/consume.py"), &[])?.0)
+    }
+
     pub fn write_and_read_with_java(&self) -> Result<[Cost; 2]> {
-        let run = |way: &str| -> Result<Cost> {
-            // Only the optimizing compiler uses the processor's instructions for AES-GCM.
-            let mut client = java("bench", "Bulk", "-Xmx512m -XX:TieredStopAtLevel=4")?;
-            client.args([way, self.topic, &self.records.to_string(), &RECORD_BYTES.to_string()]);
-            client.arg(java_properties(self.access, &LARGE_BATCHES.join("\n")));
-            let meter = Meter::of_nodes(self.cluster);
-            let [seconds] = numbers(&output(&mut client)?)?;
-            Ok(Cost { seconds, ..meter.read() })
-        };
+        let run = |mode| self.run_java(mode, RECORD_BYTES, &LARGE_BATCHES.join("\n"));
         Ok([run("write")?, run("read")?])
+    }
+
+    /// Writes JSON records of 240 bytes with the default settings of Java's producer.
+    pub fn write_json_with_java(&self, codec: &str) -> Result<Cost> {
+        self.run_java("json", 240, &format!("compression.type={codec}"))
+    }
+
+    fn run_java(&self, mode: &str, record_bytes: u64, settings: &str) -> Result<Cost> {
+        // Only the optimizing compiler uses the processor's instructions for AES-GCM.
+        let mut client = java("bench", "Bulk", "-Xmx512m -XX:TieredStopAtLevel=4")?;
+        client.args([mode, self.topic, &self.records.to_string(), &record_bytes.to_string()]);
+        client.arg(java_properties(self.access, settings));
+        let meter = Meter::of_nodes(self.cluster);
+        let [seconds] = numbers(&output(&mut client)?)?;
+        Ok(Cost { seconds, ..meter.read() })
     }
 
     /// Reads from the start. The client only gets the CPU time that other processes leave.

@@ -25,7 +25,7 @@ pub fn allow_many_files() -> Result {
     Ok(setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?)
 }
 
-/// A command that runs a hidden subcommand of this program, and ends with it.
+/// A command that runs a subcommand of this program, and ends with it.
 pub fn subcommand(name: &str) -> Result<Command> {
     let mut command = Command::new("env");
     command.args(ENDS_WITH_PARENT).arg(std::env::current_exe()?).arg(name);

@@ -30,9 +30,10 @@ use crate::report::Result;
 /// The name, purpose and function of a part.
 type Part = (&'static str, &'static str, fn(&mut Turn) -> Result);
 
-const PARTS: [Part; 11] = [
+const PARTS: [Part; 12] = [
     ("everyday", "Java's defaults, keyed records of 1 KiB, many partitions, three replicas", fixed_rate::everyday),
     ("large", "CPU per gigabyte in large batches, written and read back", bulk::large),
+    ("json", "CPU per million small JSON records from Java's default producer, by codec", bulk::json),
     ("single", "CPU per million requests of one record", bulk::single),
     ("quiet", "latency of three replicas at 1,000 records a second", fixed_rate::quiet),
     ("idle", "memory and CPU of nodes without clients", idle::run),
@@ -76,10 +77,13 @@ pub struct Options {
     /// Numbers of connections, in the same way
     #[arg(long, value_delimiter = ',', value_parser = count().range(1..))]
     connections: Vec<usize>,
+    /// Numbers of nodes and replicas for the part `large`
+    #[arg(long, value_delimiter = ',', value_parser = count().range(1..))]
+    replicas: Vec<usize>,
     /// Sizes of records for the part `records`
     #[arg(long, value_delimiter = ',', value_parser = count().range(8..=1_000_000))]
     record_bytes: Vec<usize>,
-    /// The number of records that large, single and catch-up write at full speed
+    /// The number of records that large, json, single and catch-up write at full speed
     #[arg(long, value_parser = value_parser!(u64).range(1..))]
     records: Option<u64>,
     /// The folder for the plots and for versus.tsv, which keeps the latest value of each figure
