@@ -66,6 +66,15 @@ impl LogDirectory {
         Ok(())
     }
 
+    /// Merges the change log of the log start offsets into their checkpoint file.
+    pub fn merge_log_start_changes(&self) -> Result<(), DirectoryError> {
+        let file = &mut self.offset_files()?[LOG_START_OFFSETS];
+        if file.has_changes() {
+            file.consolidate(&*self.fs)?;
+        }
+        Ok(())
+    }
+
     /// Merges the change logs into the checkpoint files, and rewrites files that are missing or corrupt. Does nothing
     /// before this process's first checkpoint.
     pub fn consolidate_checkpoints(&self) -> Result<(), DirectoryError> {

@@ -254,7 +254,7 @@ impl OffsetFile {
         Ok(())
     }
 
-    fn has_changes(&self) -> bool {
+    pub(super) fn has_changes(&self) -> bool {
         self.change_bytes > 0 || !self.pending.is_empty()
     }
 

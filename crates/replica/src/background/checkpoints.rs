@@ -5,11 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use raftsman_log::dir::{CheckpointEntry, DirectoryError};
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_types::TopicPartition;
 
 use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
+
+/// The first level of `raftsman.metadata.version` whose releases all read the change logs of checkpoint files.
+const CHANGE_LOG_LEVEL: i16 = 4;
 
 type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
 
@@ -80,6 +84,7 @@ fn write_offsets(
     let files = &directory.files;
     let has_new_records =
         if is_full { files.write_checkpoints(&entries)? } else { files.update_checkpoints(&entries)? };
+    keep_downgrade_safe(inner, directory)?;
     if has_new_records {
         directory.generation.advance(files)?;
     }
@@ -91,7 +96,7 @@ fn write_offsets(
 }
 
 fn write_log_starts(
-    _: &Replicas,
+    inner: &Replicas,
     directory: &Arc<Directory>,
     replicas: &[Arc<Partition>],
 ) -> Result<(), DirectoryError> {
@@ -107,11 +112,20 @@ fn write_log_starts(
     }
     let entries: Vec<_> = starts.iter().map(|(replica, (start, _))| (name_of(replica), *start)).collect();
     directory.files.update_log_start_offsets(&entries)?;
+    keep_downgrade_safe(inner, directory)?;
     for (replica, start) in starts {
         replica.on_start_checkpointed(directory, start);
         detect_removal(directory, replica);
     }
     Ok(())
+}
+
+/// While a downgrade is possible, log start offsets must be in the checkpoint file, or deleted records could return.
+fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), DirectoryError> {
+    if inner.core.image().feature_level(RAFTSMAN_METADATA_VERSION) >= CHANGE_LOG_LEVEL {
+        return Ok(());
+    }
+    directory.files.merge_log_start_changes()
 }
 
 /// If a replica was removed during its checkpoint, the files may list it again. A full checkpoint drops the entry.

@@ -4,6 +4,8 @@ use std::path::Path;
 
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
+use raftsman_metadata::MetadataRecord;
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_types::{Offset, TopicId, TopicIdPartition, TopicPartition, Uuid};
 
 use super::cluster::{AT, batch};
@@ -48,9 +50,15 @@ fn delete_records(broker: &mut Broker, number: u128, before: Offset) -> bool {
     replica.delete_records(before).is_ok() && (0..5).any(is_durable)
 }
 
+fn set_level(broker: &mut Broker, level: i16) {
+    let record = MetadataRecord::SetFeatureLevel { name: RAFTSMAN_METADATA_VERSION.into(), level };
+    broker.change(|image| image.replay_record(&record));
+}
+
 /// An idle broker whose topics have the offsets 2..5.
 fn with_topics(topics: u128) -> Broker {
     let mut broker = Broker::start();
+    set_level(&mut broker, 4);
     broker.change(|image| (0..topics).for_each(|number| create_topic(image, topic(number), &name(number), A)));
     (0..topics).for_each(|number| append(&broker, number, 5));
     run_ticks(&mut broker, 2);
@@ -103,6 +111,15 @@ fn first_records_are_checkpointed_at_the_next_tick_and_later_ones_at_the_interva
         let stored = broker.replicas.manager().inner.directories[0].files.read_high_watermarks().unwrap();
         assert_eq!(stored[&TopicPartition { topic: name(number).into(), partition: 0 }], end);
     }
+}
+
+#[test]
+fn log_starts_are_in_the_checkpoint_file_while_a_downgrade_is_possible() {
+    let mut broker = with_topics(MANY);
+    set_level(&mut broker, 3);
+    assert!(delete_records(&mut broker, 0, 3));
+    broker.fs.crash();
+    assert!(content(&broker, "log-start-offset-checkpoint").contains(&format!("{} 0 3\n", name(0))));
 }
 
 #[test]
