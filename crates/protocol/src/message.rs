@@ -112,7 +112,7 @@ pub fn encode_response(
 /// Reads a response from a frame without its length prefix. Returns the correlation id and the
 /// body.
 pub fn decode_response<R: Request>(frame: Bytes, version: i16) -> Result<(i32, R::Response), DecodeError> {
-    let mut r = Reader::new(frame);
+    let mut r = Reader::for_response(frame);
     let correlation_id = r.i32()?;
     if R::KEY.response_header_version(version) > 0 {
         r.skip_tagged_fields()?;

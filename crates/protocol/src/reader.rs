@@ -9,9 +9,11 @@ pub const MAX_TAGGED_FIELDS: u32 = 10_000;
 const MAX_STRING_BYTES: usize = 0x7fff;
 /// How many bytes decoding may allocate for each byte of the frame, and in addition for any frame.
 /// An empty name takes one byte in the frame and 32 in memory, so without a limit a frame of 100 MB
-/// could need gigabytes. Real messages, even those with many short topic names, stay well below it.
+/// could need gigabytes.
 const MEMORY_PER_FRAME_BYTE: usize = 8;
 const MEMORY_FOR_ANY_FRAME: usize = 16 << 10;
+/// Responses need more: a short name and an error code decode into a struct with the fields of all versions.
+const MEMORY_PER_RESPONSE_BYTE: usize = 32;
 
 /// Reads a frame from start to end. Lengths are checked against the remaining bytes before anything
 /// is allocated. `flexible` selects the compact encodings of KIP-482.
@@ -26,7 +28,16 @@ pub struct Reader {
 impl Reader {
     /// Starts at the beginning of `frame`, which has no length prefix.
     pub fn new(frame: Bytes) -> Reader {
-        let allowance = frame.len().saturating_mul(MEMORY_PER_FRAME_BYTE).saturating_add(MEMORY_FOR_ANY_FRAME);
+        Reader::with_allowance(frame, MEMORY_PER_FRAME_BYTE)
+    }
+
+    /// Like [`Reader::new`], with the higher memory limit of responses.
+    pub fn for_response(frame: Bytes) -> Reader {
+        Reader::with_allowance(frame, MEMORY_PER_RESPONSE_BYTE)
+    }
+
+    fn with_allowance(frame: Bytes, per_byte: usize) -> Reader {
+        let allowance = frame.len().saturating_mul(per_byte).saturating_add(MEMORY_FOR_ANY_FRAME);
         Reader { frame, position: 0, allowance }
     }
 

@@ -28,7 +28,8 @@ for_each_request!(apis!());
 
 fn decode<R: Request>(frame: Bytes, version: i16) {
     let length = frame.len();
-    if let Ok((_, response)) = bounded(length, BESIDE, || decode_response::<R>(frame, version)) {
+    // A response may take four times as much memory as a request.
+    if let Ok((_, response)) = bounded(4 * length, BESIDE, || decode_response::<R>(frame, version)) {
         check_comes_back(&response, version);
     }
 }

@@ -1,5 +1,6 @@
 use bytes::Bytes;
-use raftsman_protocol::{DecodeError, MAX_ARRAY_ELEMENTS, Reader};
+use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::{DecodeError, MAX_ARRAY_ELEMENTS, Reader, decode_response};
 
 fn reader(bytes: &'static [u8]) -> Reader {
     Reader::new(Bytes::from_static(bytes))
@@ -46,6 +47,15 @@ fn elements_that_are_larger_in_memory_are_limited_by_the_frame() {
     let mut r = Reader::new(nested.into());
     let arrays = (0..1_000).map_while(|_| r.array(true, 1, |r| r.string(true)).ok()).count();
     assert!(arrays < 300, "{arrays} arrays of 3200 bytes each from 101 bytes");
+}
+
+#[test]
+fn a_response_with_many_short_names_is_decoded() {
+    // The correlation ID, the throttle time and the number of topics.
+    let mut frame = [7, 0, 9000].map(i32::to_be_bytes).concat();
+    frame.extend(b"\0\x01t\0\0\xff\xff".repeat(9000));
+    let (_, response) = decode_response::<CreateTopicsRequest>(frame.into(), 4).unwrap();
+    assert_eq!(response.topics.len(), 9000);
 }
 
 #[test]

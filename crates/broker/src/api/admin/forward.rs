@@ -173,7 +173,7 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
                 ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
                 code => return Ok(Err(Outcome::of(code, reply.error_message))),
             }
-            let response = R::Response::decode(&mut Reader::new(reply.body), version);
+            let response = R::Response::decode(&mut Reader::for_response(reply.body), version);
             let malformed =
                 |error| CloseReason::because(format!("the controller's {} response is malformed: {error}", R::KEY));
             Ok(Ok((response.map_err(malformed)?, reply.version)))
