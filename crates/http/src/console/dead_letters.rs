@@ -10,8 +10,8 @@ use super::response::{Failure, HandlerResult};
 use super::user::ConsoleUser;
 use super::{Shared, produce};
 
-/// How far a producer's clock may be ahead of the brokers'.
-const MAX_CLOCK_SKEW_MS: i64 = 60_000;
+/// How far a producer's clock may be ahead of the brokers'. A newer record may belong to a recreated topic.
+const MAX_CLOCK_SKEW_MS: i64 = 1_000;
 
 pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (mut record, status) = records::find(&console, &user, &Place::of(&query)?).await?;

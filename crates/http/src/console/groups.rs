@@ -1,6 +1,7 @@
 //! Groups of all types, with their consumer lag.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use axum::extract::State;
 use raftsman_client::any_group::{Group, Kind, ask};
@@ -9,15 +10,19 @@ use raftsman_metadata::{MetadataImage, Resource};
 use raftsman_replica::ConsumerLag;
 use raftsman_types::{TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
+use tokio::time::{Instant, timeout_at};
 
-use super::Shared;
+use super::history::Trend;
 use super::lag::{self, Lag, read_by};
 use super::query::Query;
 use super::response::{Failure, HandlerResult, Json};
 use super::user::ConsoleUser;
+use super::{Shared, stall};
 
 /// Groups in one response. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
+/// For all groups of a response together.
+const STALL_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the partitions' replicas know about some groups. Whatever is missing is unknown.
 #[derive(Default)]
@@ -68,6 +73,37 @@ impl Progress {
     fn oldest_ms(&self, group: &Group) -> Option<u64> {
         group.committed.keys().filter(|at| self.lag(group, at).min > 0).filter_map(|at| self.age_ms(group, at)).max()
     }
+
+    async fn trend(&self, console: &Shared, user: &ConsoleUser, group: &Group, deadline: Instant) -> Option<Trend> {
+        let sampled = console.history.trend(&group.described.group_id, user)?;
+        if !matches!(sampled, Trend::Stalled { .. }) {
+            return Some(sampled);
+        }
+        let image = console.metadata.load();
+        let mut is_known = true;
+        for at in read_by(group) {
+            let count = self.lag(group, at).max?;
+            if count == 0 || self.is_waiting(&image, group, at, count) {
+                continue;
+            }
+            let Some(committed) = group.committed.get(at) else { return Some(sampled) };
+            match timeout_at(deadline, stall::has_records(console, user, at, committed.offset, count)).await.ok()? {
+                Some(true) => return Some(sampled),
+                Some(false) => {}
+                None => is_known = false,
+            }
+        }
+        is_known.then_some(Trend::Steady)
+    }
+
+    /// Whether none of the `count` unread records is due.
+    fn is_waiting(&self, image: &MetadataImage, group: &Group, at: &TopicPartition, count: i64) -> bool {
+        if let Some(waiting) = group.waiting.get(at).copied().flatten() {
+            return waiting.next_due_ms.is_some() && waiting.backoff + waiting.delayed + waiting.blocked >= count;
+        }
+        let delay_ms = image.topic_by_name(&at.topic).and_then(|topic| image.delivery_delay_ms(topic));
+        delay_ms.zip(self.age_ms(group, at)).is_some_and(|(delay_ms, age_ms)| age_ms <= delay_ms.unsigned_abs())
+    }
 }
 
 /// The groups whose names contain `find`, by name.
@@ -86,12 +122,19 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     let progress = Progress::read(&console, &user, &groups, lag::uncommitted(&groups)).await;
     let details = BTreeMap::from_iter(groups.iter().map(|group| (&group.described.group_id, group)));
     listed.retain(|group| topic.is_none() || details.contains_key(&group.group_id));
-    let rows = listed.iter().map(|listed| {
-        let mut row = summary(listed, details.get(&listed.group_id).copied(), &progress);
-        row["trend"] = console.history.trend(&listed.group_id, &user);
-        row
-    });
-    Ok(Json(json!({ "groups": rows.collect::<Value>(), "found": found, "isIncomplete": is_incomplete })))
+    let deadline = Instant::now() + STALL_CHECK_TIMEOUT;
+    let mut rows = Vec::new();
+    for listed in &listed {
+        let group = details.get(&listed.group_id).copied();
+        let trend = match group {
+            Some(group) => progress.trend(&console, &user, group, deadline).await,
+            None => None,
+        };
+        let mut row = summary(listed, group, &progress);
+        row["trend"] = json!(trend);
+        rows.push(row);
+    }
+    Ok(Json(json!({ "groups": rows, "found": found, "isIncomplete": is_incomplete })))
 }
 
 /// No broker lists the groups of an offline partition of the offsets topic.
@@ -131,7 +174,8 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
     let partitions = read_by(&group).into_iter().cloned().collect();
     let progress = Progress::read(&console, &user, std::slice::from_ref(&group), partitions).await;
     let mut view = describe(&group, &progress);
-    view["trend"] = console.history.trend(name, &user);
+    let trend = progress.trend(&console, &user, &group, Instant::now() + STALL_CHECK_TIMEOUT).await;
+    view["trend"] = json!(trend);
     Ok(Json(view))
 }
 
@@ -187,8 +231,6 @@ fn describe_waiting(waiting: WaitingRecords) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use raftsman_client::{CommittedOffset, GroupDescription, GroupMember};
 
     use super::*;

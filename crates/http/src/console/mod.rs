@@ -30,6 +30,7 @@ pub(crate) mod response;
 #[cfg(test)]
 pub(crate) mod sample;
 pub(crate) mod schemas;
+mod stall;
 pub(crate) mod topics;
 mod user;
 

@@ -17,6 +17,7 @@ use super::response::{HandlerResult, Json};
 use super::topics::is_internal;
 use super::user::ConsoleUser;
 use series::{Point, Samples};
+pub(super) use trend::Trend;
 
 const MAX_CHARTED_GROUPS: usize = 5;
 
@@ -27,12 +28,12 @@ pub(super) struct History {
 }
 
 impl History {
-    /// The trend of a group in the topics that the user may describe, or null.
-    pub fn trend(&self, group: &str, user: &ConsoleUser) -> Value {
+    /// The trend of a group in the topics that the user may describe.
+    pub fn trend(&self, group: &str, user: &ConsoleUser) -> Option<Trend> {
         self.viewed.notify_one();
         let samples = self.samples.lock();
         let points = samples.of_group(group, &|topic| user.may_describe(Resource::Topic(topic)));
-        json!(points.and_then(|points| trend::trend(&samples.times, &points)))
+        trend::trend(&samples.times, &points?)
     }
 }
 

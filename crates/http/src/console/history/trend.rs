@@ -12,7 +12,7 @@ const MAX_COMMIT_INTERVAL_MS: i64 = 45_000;
 /// Rates are changes of the lag in records per second.
 #[derive(Debug, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub(super) enum Trend {
+pub(in crate::console) enum Trend {
     CaughtUp,
     CatchingUp {
         rate: f64,

@@ -30,6 +30,7 @@ pub(crate) struct Origin {
     pub partition: i32,
     pub offset: Option<i64>,
     /// Whether the dead letter only refers to the failed record, which is the default for share groups.
+    /// Kafka Streams does the same if it no longer has the bytes.
     pub is_reference: bool,
     convention: &'static Convention,
 }
@@ -56,7 +57,7 @@ impl Origin {
             topic: str::from_utf8(header("topic")?).ok().filter(|name| validate_topic_name(name).is_ok())?.to_owned(),
             partition: number("partition")?.try_into().ok().filter(|index| *index >= 0)?,
             offset: number("offset"),
-            is_reference: convention.prefix == SHARE_GROUPS && record.key.is_none() && record.value.is_none(),
+            is_reference: record.key.is_none() && record.value.is_none(),
             convention,
         })
     }
@@ -72,6 +73,14 @@ impl Origin {
 mod tests {
     use super::*;
     use crate::console::schemas::sample::record;
+
+    #[test]
+    fn an_empty_dead_letter_refers_to_its_record() {
+        let header = |name: &str| (format!("__streams.errors.{name}"), Some("0".into()));
+        let letter = ConsumerRecord { headers: vec![header("topic"), header("partition")], ..record(None, b"") };
+        assert!(!Origin::of(&letter).unwrap().is_reference);
+        assert!(Origin::of(&ConsumerRecord { value: None, ..letter }).unwrap().is_reference);
+    }
 
     #[test]
     fn the_origin_is_the_first_topic_in_spring_and_the_last_elsewhere() {
