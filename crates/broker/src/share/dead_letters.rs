@@ -47,7 +47,7 @@ pub struct DeadLetterTopics {
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
-    peers: Peers,
+    pub(super) peers: Peers,
     create: Arc<TopicCreator>,
 }
 

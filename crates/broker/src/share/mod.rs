@@ -59,6 +59,7 @@ pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 pub struct ShareService(Arc<Inner>);
 
 struct Inner {
+    config: ShareConfig,
     shared: Arc<Shared>,
     sessions: Sessions<SharedPartitions>,
     acknowledged: AcknowledgedRecords,
@@ -99,6 +100,7 @@ impl ShareService {
             removed: Counter::default(),
         });
         let inner = Arc::new(Inner {
+            config: config.clone(),
             shared,
             sessions: Sessions::new(config.max_sessions),
             acknowledged: AcknowledgedRecords::default(),

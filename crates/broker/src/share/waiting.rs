@@ -8,7 +8,7 @@ use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_protocol::Str;
 use raftsman_types::TopicIdPartition;
 
-use super::{Driver, Inner, ShareService};
+use super::{Driver, Inner, ShareGroupSettings, ShareService};
 
 /// The budget for the waiting records of all share partitions on a broker. Each takes up to about 500 bytes.
 const MAX_WAITING_PER_BROKER: i64 = 250_000;
@@ -65,9 +65,13 @@ impl ShareService {
     }
 
     /// Drops the waiting records that retention, an offset reset or the group's deletion has made obsolete, and unloads
-    /// idle share partitions. No fetch would do so in a partition that is at its limit or has no members.
+    /// idle share partitions. No fetch would do so in a partition that is at its limit or has no members. Also applies
+    /// a lowered backoff to the records that wait.
     pub(crate) async fn check(&self, now: Instant) {
         for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {
+            let image = self.0.shared.dead_letters.peers.image();
+            let limits = ShareGroupSettings::of(&image, &self.0.config, &driver.key.group).limits;
+            driver.change(|machine, now| machine.shorten_backoffs(now, &limits));
             driver.trim_to_log().await;
             if !self.0.sessions.has(&driver.key.group) {
                 driver.check_state_epoch().await;

@@ -4,6 +4,8 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::{Kind, Limits, SharePartition, Span, Status, given_up};
 
+const JITTER_DIVISOR: u32 = 5;
+
 impl SharePartition {
     /// Starts the backoff of the loaded records that were delivered before, because deadlines are not stored. If this
     /// broker still has the `previous` state of the share partition, the records keep their deadlines.
@@ -18,6 +20,18 @@ impl SharePartition {
             });
         }
     }
+
+    /// Restarts the backoffs that have more time left than `limits` allow, because the settings were lowered.
+    pub fn shorten_backoffs(&mut self, now: MonotonicTime, limits: &Limits) {
+        if self.spans.count(Kind::Backoff) == 0 {
+            return;
+        }
+        self.transition(self.start, self.end - 1, &|span| {
+            let Status::Backoff(until) = span.status else { return None };
+            let wait = base_wait(span, limits);
+            (until > now + wait + wait / JITTER_DIVISOR).then(|| retry(now, span, limits))
+        });
+    }
 }
 
 /// The status of records whose delivery attempt has failed.
@@ -29,13 +43,18 @@ fn retry(now: MonotonicTime, span: &Span, limits: &Limits) -> Status {
     if limits.backoff.is_zero() {
         return Status::Available;
     }
-    let exponential = limits.backoff.saturating_mul(1 << (span.deliveries - 1).clamp(0, 31));
-    let wait = exponential.min(limits.max_backoff).max(limits.backoff);
+    let wait = base_wait(span, limits);
     Status::Backoff(now + wait + jitter(wait, now, span.last))
+}
+
+/// The backoff without jitter.
+fn base_wait(span: &Span, limits: &Limits) -> Duration {
+    let exponential = limits.backoff.saturating_mul(1 << (span.deliveries - 1).clamp(0, 31));
+    exponential.min(limits.max_backoff).max(limits.backoff)
 }
 
 /// Up to 20% of `wait`. A multiplicative hash replaces a random number, so that the state machine is deterministic.
 fn jitter(wait: Duration, now: MonotonicTime, offset: Offset) -> Duration {
     let hash = now.as_millis().wrapping_add_signed(offset).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    wait / 5 * u32::from(hash.to_be_bytes()[0]) / 255
+    wait / JITTER_DIVISOR * u32::from(hash.to_be_bytes()[0]) / 255
 }

@@ -142,6 +142,20 @@ fn a_reload_on_the_same_broker_keeps_the_deadlines() {
 }
 
 #[test]
+fn a_lower_backoff_applies_to_the_records_that_wait() {
+    let mut queue = Queue::new(with_backoff(86_400), DeliveryRules::default(), [(0, None)]);
+    assert_eq!(queue.poll(), [0]);
+    queue.acknowledge("a", &[0], Release);
+    let before = queue.wake_up();
+    queue.machine().shorten_backoffs(at(1), &with_backoff(86_400));
+    assert_eq!(queue.wake_up(), before);
+    queue.machine().shorten_backoffs(at(0), &with_backoff(10));
+    assert!((10..=12).contains(&queue.wake_up().as_secs()));
+    queue.machine().shorten_backoffs(at(0), &with_backoff(0));
+    assert_eq!(queue.poll(), [0]);
+}
+
+#[test]
 fn expired_locks_back_off_with_jitter() {
     let mut queue = Queue::new(with_backoff(100), DeliveryRules::default(), [(0, None); 100]);
     (0..100).for_each(|member| assert_eq!(queue.fetch(&member.to_string(), 1), [member]));
