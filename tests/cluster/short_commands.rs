@@ -69,11 +69,15 @@ fn the_examples_of_the_help_work_with_avro() {
 #[test]
 fn topics_and_plain_records_need_no_registry() {
     let shell = Shell::new("--nodes 1 --topic prices --override schema.registry.listener=none");
+    let address_as_property = "address=$KAFKA_BOOTSTRAP_SERVERS; KAFKA_BOOTSTRAP_SERVERS=no-port
+        raftsman consume prices --values -X bootstrap.servers=$address";
     shell.check(&[
         (r"printf 'a:1\nb:2\na:X' | raftsman produce prices --key-separator : --null-marker X -H h=v", 0, "3 records"),
         ("raftsman consume prices --from -1 --json", 0, r#""key":"a","key_encoding":"text","value":null"#),
         ("raftsman consume prices --from 1 --until 2 --values -w '$headers.h = v'", 0, "2\nFound 1 of 1"),
         ("raftsman consume prices --from 1 --follow -n 2 --values", 0, "2\nnull\n"),
+        (address_as_property, 0, "1\n2\nnull\n"),
+        (r#"echo "[$(raftsman consume prices -n 0 2>&1)]""#, 0, "[]"),
         ("raftsman consume prices -p 1", 1, "no partition 1"),
         ("echo 1 | raftsman produce prises", 1, "did you mean prices?"),
         ("raftsman kafka-get-offsets --topic prices", 0, "prices:0:3"),

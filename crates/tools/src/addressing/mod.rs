@@ -17,7 +17,7 @@ use profiles::Profiles;
 pub const DEFAULT_SERVER: &str = "127.0.0.1:9092";
 pub const REGISTRY_VARIABLE: &str = "SCHEMA_REGISTRY_URL";
 const PROFILE_VARIABLE: &str = "RAFTSMAN_PROFILE";
-const SERVERS: &str = "bootstrap.servers";
+pub(crate) const SERVERS: &str = "bootstrap.servers";
 /// How long a person waits for a cluster that is not running.
 const CONNECT_TIMEOUT_MS: u64 = 10_000;
 

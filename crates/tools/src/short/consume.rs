@@ -71,7 +71,7 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
-    let target = arguments.client.cluster.resolve()?;
+    let target = arguments.client.resolve()?;
     let mut properties = target.properties(&arguments.client.command_property)?;
     properties.set("group.id", arguments.group.as_ref());
     properties.set("isolation.level", arguments.read_committed.then_some("read_committed"));
@@ -288,7 +288,7 @@ impl<'a> Printer<'a> {
     }
 
     fn finish(&self) -> Result<(), Failure> {
-        if self.scanned == 0 {
+        if self.scanned == 0 && !self.is_done() {
             complain!("There are no records in this range of {}.", self.arguments.topic);
         } else if self.arguments.filter.is_some() {
             complain!("Found {} of {}.", self.printed, count(self.scanned, "record"));

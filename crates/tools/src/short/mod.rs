@@ -12,9 +12,9 @@ use raftsman_client::{Client, OffsetAt, Offsets, TopicMetadata};
 use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
 
-use crate::addressing::{ClusterArguments, Target};
+use crate::addressing::{ClusterArguments, SERVERS, Target};
 use crate::failure::Failure;
-use crate::kafka::key_value;
+use crate::kafka::{key_value, servers_in};
 use crate::schema_registry::RegistryClient;
 
 // What `produce` and `consume` connect to.
@@ -33,6 +33,17 @@ struct ClientArguments {
 }
 
 impl ClientArguments {
+    /// Chooses the cluster. As in kcat, `-X bootstrap.servers` can replace the flag.
+    fn resolve(&self) -> Result<Target, Failure> {
+        let mut cluster = self.cluster.clone();
+        if !cluster.connection.has_address()
+            && let Some((_, text)) = self.command_property.iter().rfind(|(key, _)| key == SERVERS)
+        {
+            cluster.connection.bootstrap_server = Some(servers_in(SERVERS, text)?);
+        }
+        cluster.resolve()
+    }
+
     async fn registry(&self, target: &Target, client: &Client) -> Result<Option<RegistryClient>, Failure> {
         target.registry(self.registry.as_deref(), &self.command_property, Some(client)).await
     }

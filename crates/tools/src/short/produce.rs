@@ -69,7 +69,7 @@ impl Arguments {
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let topic = arguments.topic.as_str();
     let reader = arguments.line_reader()?;
-    let target = arguments.client.cluster.resolve()?;
+    let target = arguments.client.resolve()?;
     let properties = target.properties(&arguments.client.command_property)?;
     let (mut client_options, options) = properties.producer_options("raftsman-produce")?;
     client_options.allow_auto_topic_creation = false;
