@@ -102,14 +102,26 @@ fn the_registry_url_survives_the_loss_of_any_node() {
 #[test]
 fn a_cluster_in_the_background_runs_until_a_signal_and_keeps_its_logs() {
     let logs = TempDir::new().unwrap();
-    let (mut command, home) =
-        isolated("--nodes 1 --topic t --topic-config t:cleanup.policy=compact,delete --keep-logs");
+    let home = TempDir::new().unwrap();
+    let flags = "--nodes 1 --topic t --topic-config t:cleanup.policy=compact,delete --keep-logs";
+    // A script starts its background jobs with SIGINT ignored.
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("trap '' INT; exec \"$0\" cluster --temporary {flags} \"$1\"")]);
+    command.arg(raftsman_binary()).env("TMPDIR", home.path());
     let mut cluster = TemporaryCluster::start(command.arg(logs.path()).stdin(Stdio::null()));
     let described = cluster.tools().run("topics", &["describe", "t"]);
     signal_process(cluster.process.id(), Signal::TERM);
     assert!(cluster.process.wait().unwrap().success() && is_empty(&home));
     assert!(described.unwrap().contains("compact,delete"));
     assert!(fs::read_to_string(logs.path().join("node-1.log")).unwrap().contains("node 1 starts"));
+}
+
+#[test]
+fn a_cluster_in_the_foreground_says_that_it_ends_for_lack_of_input() {
+    let mut command = Command::new("env");
+    command.arg("--default-signal=INT").arg(raftsman_binary()).args(["cluster", "--temporary", "--nodes=1"]);
+    let output = command.stdin(Stdio::null()).output().unwrap();
+    assert!(output.status.success() && String::from_utf8_lossy(&output.stderr).contains("the input is /dev/null"));
 }
 
 #[test]

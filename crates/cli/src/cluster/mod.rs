@@ -81,8 +81,8 @@ pub struct Arguments {
     ///
     /// Prints one line of JSON when the cluster is ready. Then responds with one line of JSON to each
     /// line of standard input: kill ID, stop ID, pause ID, resume ID, start ID, leader TOPIC PARTITION,
-    /// or status. The end of the input ends the cluster and removes its files. In the background, or
-    /// with /dev/null as input, the cluster runs until SIGTERM.
+    /// or status. The end of the input ends the cluster and removes its files. As a shell's
+    /// background job, the cluster runs until SIGTERM.
     #[arg(long, conflicts_with = "dir")]
     temporary: bool,
     /// Create a topic in the temporary cluster; may be repeated.

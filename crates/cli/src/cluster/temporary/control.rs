@@ -19,8 +19,8 @@ const MAX_QUEUED_LINES: usize = 1_024;
 const USAGE: &str = "expected kill ID, stop ID, pause ID, resume ID, start ID, leader TOPIC PARTITION, or status";
 
 /// Starts the cluster, and responds to requests until the input ends.
-pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(), String> {
-    if is_in_background() {
+pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic], is_in_background: bool) -> Result<(), String> {
+    if is_in_background {
         cluster.launch(topics).await?;
         say!("{}", description::of_cluster(cluster)?);
         complain!("raftsman cluster: running without input; `kill {}` ends the cluster", std::process::id());
@@ -43,6 +43,11 @@ pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(),
             let response = respond(cluster, &line).await;
             say!("{}", response.unwrap_or_else(|error| json!({ "ok": false, "error": error })));
         }
+        if is_input_null() {
+            complain!(
+                "raftsman cluster: ending, because the input is /dev/null. Start it with & in a shell, keep a pipe open as its input, or use -- COMMAND"
+            );
+        }
         Ok(())
     };
     tokio::select! {
@@ -52,13 +57,27 @@ pub async fn serve(cluster: &mut Cluster<'_>, topics: &[NewTopic]) -> Result<(),
     }
 }
 
-/// A script gives a background job /dev/null as input. An interactive shell suspends a background job that reads.
-fn is_in_background() -> bool {
-    let is_null = match (fstat(io::stdin()), stat("/dev/null")) {
+/// A script starts a background job with /dev/null as input and SIGINT ignored (POSIX), so call this before handling
+/// signals. An interactive shell keeps a background job out of the terminal's foreground process group.
+pub fn is_in_background() -> bool {
+    (is_input_null() && is_interrupt_ignored())
+        || tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground != getpgrp())
+}
+
+fn is_input_null() -> bool {
+    match (fstat(io::stdin()), stat("/dev/null")) {
         (Ok(input), Ok(null)) => input.st_mode == null.st_mode && input.st_rdev == null.st_rdev,
         _ => false,
-    };
-    is_null || tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground != getpgrp())
+    }
+}
+
+#[expect(unsafe_code, reason = "there is no safe binding of sigaction")]
+fn is_interrupt_ignored() -> bool {
+    // SAFETY: zeroes are a valid `sigaction`, and without a new action the call only writes to `current`.
+    unsafe {
+        let mut current: libc::sigaction = std::mem::zeroed();
+        libc::sigaction(libc::SIGINT, std::ptr::null(), &raw mut current) == 0 && current.sa_sigaction == libc::SIG_IGN
+    }
 }
 
 fn read_lines(lines: &mpsc::Sender<String>) -> io::Result<()> {

@@ -39,6 +39,7 @@ pub async fn run(arguments: &Arguments, log_level: Option<&str>) -> Result<ExitC
     }
     let topics = plan::topics(arguments)?;
     arguments.keep_logs.as_deref().map_or(Ok(()), logs::create_directory)?;
+    let is_in_background = control::is_in_background();
     let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     let janitor = Janitor::start().map_err(|error| format!("cannot prepare the cluster's directory: {error}"))?;
     let outcome = async {
@@ -46,7 +47,7 @@ pub async fn run(arguments: &Arguments, log_level: Option<&str>) -> Result<ExitC
         let outcome = match arguments.command.split_first() {
             Some((program, words)) => command::run(&mut cluster, &topics, program, words, &mut end).await,
             None => tokio::select! {
-                served = control::serve(&mut cluster, &topics) => served.map(|()| ExitCode::SUCCESS),
+                served = control::serve(&mut cluster, &topics, is_in_background) => served.map(|()| ExitCode::SUCCESS),
                 _ = end.received() => Ok(ExitCode::SUCCESS),
             },
         };
