@@ -101,3 +101,16 @@ fn a_profile_authenticates_to_the_brokers_and_their_registry() {
         ("raftsman profile delete secured; raftsman profile list --json", 0, "[]"),
     ]);
 }
+
+#[test]
+fn properties_from_a_pipe_supply_the_address_and_the_credentials() {
+    let shell = Shell::new("--nodes 1 --secure --topic orders");
+    for command in ["topics list", "kafka-topics --list"] {
+        let script = format!(
+            "address=$KAFKA_BOOTSTRAP_SERVERS
+            export KAFKA_BOOTSTRAP_SERVERS=invalid
+            {{ cat $DIR/secure/admin.properties; echo; echo bootstrap.servers=$address; }} | raftsman {command} --command-config /dev/stdin"
+        );
+        shell.check(&[(&script, 0, "orders")]);
+    }
+}

@@ -93,7 +93,7 @@ impl ClusterArguments {
             Origin::Default
         };
         let is_same_cluster = servers_variable.is_none_or(|text| servers(&text).ok() == connection.bootstrap_server);
-        let registry_variable = variables(REGISTRY_VARIABLE).filter(|_| is_same_cluster && self.profile.is_none());
+        let registry_variable = variables(REGISTRY_VARIABLE).filter(|_| is_same_cluster && !connection.is_profile);
         Ok(Target { connection, origin, registry_variable })
     }
 }
@@ -160,6 +160,7 @@ mod tests {
         for (flags, set, expected) in [
             ("", &[][..], "a:1 a -"),
             ("", &[(PROFILE_VARIABLE, "b")], "b:1 b -"),
+            ("", &both[1..], "a:1 a -"),
             ("", &both, "v:1 - url"),
             ("--bootstrap-server f:1", &both, "f:1 - -"),
             ("--bootstrap-server f:1", &both[1..], "f:1 - url"),

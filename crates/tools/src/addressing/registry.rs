@@ -21,7 +21,7 @@ impl Target {
         single: &[(String, String)],
         client: Option<&Client>,
     ) -> Result<Option<RegistryClient>, Failure> {
-        let is_named = url.is_some() || self.registry_variable.is_some() || single.iter().any(|(key, _)| key == URL);
+        let is_named = url.is_some() || single.iter().any(|(key, _)| key == URL);
         // The credentials of a profile are not meant for another registry.
         let skips_profile = is_named && self.origin == Origin::SelectedProfile && self.connection.is_profile;
         let file = self.connection.command_config.as_deref().filter(|_| !skips_profile);

@@ -51,7 +51,11 @@ impl ConnectionArguments {
                 "--bootstrap-controller: controllers do not support this tool; name a broker with --bootstrap-server";
             return Err(Failure::Usage(words.to_owned()));
         }
-        let servers = self.zookeeper.as_deref().map_or_else(|| servers_or_variable(None), broker_for_zookeeper)?;
+        let servers = match &self.zookeeper {
+            Some(zookeeper) => broker_for_zookeeper(zookeeper)?,
+            // The credentials in a file belong to the address in that file.
+            None => servers_or_variable(self.properties()?.get("bootstrap.servers"))?,
+        };
         Ok(self.fallback.get_or_init(|| servers))
     }
 

@@ -3,7 +3,8 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use raftsman_config::{read_text, resolve_placeholders};
@@ -28,12 +29,28 @@ pub fn read_values(file: Option<&Path>, flags: &[(String, String)]) -> Result<BT
     let mut values = BTreeMap::new();
     if let Some(path) = file {
         let shown = path.display();
-        let text = read_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
+        let text = read_repeatably(path).map_err(Failure::system(format!("cannot read {shown}")))?;
         let read = properties::parse(&text).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
         values.extend(read.into_iter().map(|property| (property.key, property.value)));
     }
     values.extend(flags.iter().cloned());
     Ok(values)
+}
+
+/// A command reads its properties for the address, the client and the registry. A pipe, as in `--command-config <(…)`,
+/// would be empty the second time, so its text is kept.
+fn read_repeatably(path: &Path) -> std::io::Result<String> {
+    static PIPES: Mutex<Vec<(PathBuf, String)>> = Mutex::new(Vec::new());
+    if path.is_file() {
+        return read_text(path);
+    }
+    let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, text)) = pipes.iter().find(|(known, _)| known == path) {
+        return Ok(text.clone());
+    }
+    let text = read_text(path)?;
+    pipes.push((path.to_owned(), text.clone()));
+    Ok(text)
 }
 
 /// The name of one of Kafka's classes without its package. Other classes keep their whole names.
