@@ -175,8 +175,12 @@ fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
         (0..24).for_each(|batch| broker.produce(batch % 12, 1_000_000));
         // If the kernel has evicted the batches, the first consumer has them verified for the second.
         for _ in 0..2 {
-            let mut consumer = Consumer::start(&broker);
-            wait_until("the response", WAIT_TIMEOUT, || broker.metric(USED) > 0);
+            // While batches are uncommitted or being loaded, a response may be small enough to fit into the socket.
+            let mut consumer = raftsman_testkit::wait_until_some("a response that holds memory", WAIT_TIMEOUT, || {
+                let consumer = Consumer::start(&broker);
+                let is_held = || broker.metric(USED) > 0;
+                raftsman_testkit::try_wait_until("the response", WAIT_TIMEOUT / 6, is_held).is_ok().then_some(consumer)
+            });
             wait_until("the consumer to read everything", WAIT_TIMEOUT, || {
                 consumer.read(2 * MIB);
                 consumer.records() == 24

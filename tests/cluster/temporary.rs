@@ -91,7 +91,9 @@ fn a_leader_fails_over_and_returns_on_its_port() {
 fn the_registry_url_survives_the_loss_of_any_node() {
     let mut cluster = start("--first-node-id 0");
     let registry = address(&cluster.description["schema_registry_url"]);
-    assert_eq!(http::get(registry, "/subjects"), "[]");
+    wait_until("an empty list of subjects", WAIT_TIMEOUT, || {
+        http::Request::get("/subjects").send(registry).body == "[]"
+    });
     for line in ["kill 0", "start 0", "pause 1"] {
         assert_eq!(cluster.request(line)["ok"], true, "{line}");
         // The node responds to this request without waiting for a failover.

@@ -85,7 +85,9 @@ impl Rig {
         let drawn = "[...document.querySelectorAll('[aria-label=\"Consumer lag\"] .line')]\
                      .flatMap(line => line.getAttribute('d').match(/ \\d+/g)).map(y => 1000 - y)";
         let drawn = self.browser.evaluate(drawn);
-        let drawn = Vec::from_iter(drawn.as_array().expect("it is a list").iter().filter_map(|lag| lag.as_i64()));
+        let drawn = drawn.as_array().expect("it is a list").iter().filter_map(|lag| lag.as_i64());
+        // A sample between the member's join and its assignment has a lag of zero.
+        let drawn = Vec::from_iter(drawn.skip_while(|lag| *lag == 0));
         let (rise, fall) = drawn.split_at(drawn.iter().position(|lag| *lag == 900).expect("the peak is drawn"));
         assert!(rise.starts_with(&[300]) && rise.is_sorted() && fall.iter().rev().is_sorted(), "{drawn:?}");
         self.runtime.block_on(member.close()).expect("the member leaves");

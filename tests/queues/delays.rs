@@ -79,7 +79,11 @@ fn the_tool_and_the_metrics_show_what_waits() {
         r#"raftsman_share_waiting_records{group="workers",topic="jobs",partition="1",reason="key"} 3"#,
         r#"raftsman_share_blocking_offset{group="workers",topic="jobs",partition="1"} 2"#,
     ];
-    assert_has(&http::get(addresses[1], "/metrics"), &expected);
+    // A node that was fenced during a stall has to load its share partition again.
+    wait_until("the metrics of the waiting records", WAIT_TIMEOUT, || {
+        let page = http::get(addresses[1], "/metrics");
+        expected.iter().all(|line| page.contains(*line))
+    });
     assert_eq!(side.records(&at("jobs", 0), false).len(), 6, "the console's reader ignores the delay");
 }
 
