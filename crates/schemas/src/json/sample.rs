@@ -100,6 +100,9 @@ fn text_for(nodes: &[&Node]) -> &'static str {
 fn within(bounds: &[&Bound], wanted: f64, step: f64) -> Option<f64> {
     let limits = Vec::from_iter(bounds.iter().filter_map(|bound| to_float(bound.value)));
     let nearby = limits.iter().flat_map(|limit| [0.0, 1.0, -1.0].map(|by| ((limit / step).round() + by) * step));
+    // In binary floating point, 3 * 0.1 is not a multiple of 0.1.
+    let places = step.to_string().split_once('.').map_or(0, |(_, fraction)| fraction.len());
+    let nearby = nearby.filter_map(|number| format!("{number:.places$}").parse::<f64>().ok());
     let mean = limits.iter().sum::<f64>() / limits.len() as f64;
     let mut candidates = [wanted].into_iter().chain(nearby).chain([mean]).filter(|number| number.is_finite());
     candidates.find(|number| bounds.iter().all(|bound| bound.admits(Decimal::parse(&number.to_string()))))

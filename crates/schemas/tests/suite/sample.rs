@@ -52,6 +52,7 @@ fn a_protobuf_sample_has_one_field_of_a_oneof() {
 fn a_json_schema_sample_keeps_to_bounds_and_formats() {
     for (of, expected) in [
         (json!({ "type": "integer", "exclusiveMinimum": 10, "multipleOf": 5 }), json!(15)),
+        (json!({ "type": "number", "minimum": 0.3, "multipleOf": 0.1 }), json!(0.3)),
         (json!({ "type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1 }), json!(0.5)),
         (json!({ "oneOf": [{ "type": "null" }, { "type": "string", "format": "date" }] }), json!("2024-05-01")),
         (json!({ "type": "array", "minItems": 2, "items": { "maxLength": 2 } }), json!(["te", "te"])),
