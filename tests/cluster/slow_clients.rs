@@ -195,11 +195,14 @@ fn zero_copy_responses_arrive_intact_and_count_towards_the_budget() {
             let request =
                 FetchRequest { topics, max_wait_ms: 50, min_bytes: 9 << 20, max_bytes: 9 << 20, ..Default::default() };
             let mut stream = wire::connect(broker.address);
-            stream.write_all(&frame_of_version(&request, version)).expect("the request is read");
-            let response = wire::read_response(&mut stream).expect("the consumer is served");
-            let (_, response) = decode_response::<FetchRequest>(response.into(), version).expect("it is valid");
-            let records = response.responses[0].partitions[0].records.clone().expect("records").into_contiguous();
-            assert_eq!(records.len() / 1_000_000, 2);
+            // An evicted batch may not be loaded within the wait.
+            let records = raftsman_testkit::wait_until_some("both batches", WAIT_TIMEOUT, || {
+                stream.write_all(&frame_of_version(&request, version)).expect("the request is read");
+                let response = wire::read_response(&mut stream).expect("the consumer is served");
+                let (_, response) = decode_response::<FetchRequest>(response.into(), version).expect("it is valid");
+                let records = response.responses[0].partitions[0].records.clone().expect("records").into_contiguous();
+                (records.len() / 1_000_000 == 2).then_some(records)
+            });
             assert_eq!(records[16], if version == VERSION { 2 } else { 1 }, "the magic byte");
         }
         wait_until("all memory to be released", WAIT_TIMEOUT, || broker.metric(USED) == 0);

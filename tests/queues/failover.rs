@@ -26,10 +26,16 @@ fn keyed_job(offset: i64) -> ProducerRecord {
 }
 
 fn deliveries(directory: &Path) -> Vec<[i64; 3]> {
-    let printed = std::fs::read_to_string(directory.join("job.log")).unwrap();
+    let printed = std::fs::read_to_string(directory.join("job.log")).expect("the workers have a log");
     assert!(!printed.contains("Exception in thread"), "a worker failed: {printed}");
     let lines = printed.split_inclusive('\n').filter_map(|line| line.strip_prefix("job ")?.strip_suffix('\n'));
-    lines.map(|line| Vec::from_iter(line.split(' ').map(|word| word.parse().unwrap())).try_into().unwrap()).collect()
+    lines
+        .map(|line| {
+            Vec::from_iter(line.split(' ').map(|word| word.parse().expect("a number")))
+                .try_into()
+                .expect("a complete line")
+        })
+        .collect()
 }
 
 fn run(mut workers: Command) {
@@ -41,8 +47,8 @@ fn run(mut workers: Command) {
         &side,
         "share.delivery.order=key,share.retry.backoff.ms=100,errors.deadletterqueue.topic.name=dlq.jobs",
     );
-    let directory = tempfile::tempdir().unwrap();
-    let _workers = Job::start(workers.arg(&side.0.servers), directory.path()).unwrap();
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let _workers = Job::start(workers.arg(&side.0.servers), directory.path()).expect("the workers start");
     let mut end = 0;
     for topic in VICTIMS {
         submit(&side, (end..end + JOBS_PER_KILL).map(keyed_job));
@@ -71,8 +77,9 @@ fn run(mut workers: Command) {
         }
     }
     for letter in side.records(&at("dlq.jobs", 0), false) {
-        let (_, offset) = letter.headers.into_iter().find(|(name, _)| name == "__dlq.errors.offset").unwrap();
-        unfinished.remove(&String::from_utf8_lossy(&offset.unwrap()).parse::<i64>().unwrap());
+        let (_, offset) =
+            letter.headers.into_iter().find(|(name, _)| name == "__dlq.errors.offset").expect("the header exists");
+        unfinished.remove(&String::from_utf8_lossy(&offset.expect("a value")).parse::<i64>().expect("an offset"));
     }
     assert!(unfinished.is_empty(), "neither accepted nor dead letters: {unfinished:?}");
 }

@@ -31,7 +31,7 @@ pub fn configure_group(side: &Side, settings: &str) {
 }
 
 pub fn now_ms() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64
+    SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is after 1970").as_millis() as i64
 }
 
 pub fn job(due_in_ms: i64) -> ProducerRecord {
