@@ -26,8 +26,7 @@ const EXAMPLES: &str = r#"Examples:
   raftsman groups reset billing --to start
 
 Raftsman's commands connect to --bootstrap-server, else KAFKA_BOOTSTRAP_SERVERS,
-else the selected profile, else 127.0.0.1:9092.
-`raftsman COMMAND --help` explains a command."#;
+else the selected profile, else 127.0.0.1:9092."#;
 
 /// What people know from other tools, and the command for it.
 const GUESSES: [(&[&str], &str); 15] = [
@@ -64,6 +63,7 @@ pub fn with_overview(root: Command) -> Command {
             template += &format!("  {:width$}  {about}\n", command.get_name());
         }
     }
+    template += &format!("\n{style}Learn more:{style:#}\n  help  Explain a command, as in `raftsman help topics`\n");
     template += &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}");
     root.help_template(template).after_help(EXAMPLES)
 }
