@@ -251,7 +251,9 @@ impl World {
     /// The first rule that is broken.
     pub fn run(&mut self) -> Checked {
         let stormy_until = SimTime::default() + self.scenario.stormy;
-        let mut calm_until = stormy_until + MAX_SETTLE;
+        // With order by key, a share group's backlog takes one round trip for each record of a key.
+        let is_ordered = self.scenario.share_groups > 0 && self.delivery_rules().is_ordered;
+        let mut calm_until = stormy_until + if is_ordered { 5 * MAX_SETTLE } else { MAX_SETTLE };
         let mut rest_check = stormy_until;
         while let Some(event) = self.env.next() {
             let now = self.env.now();

@@ -20,7 +20,7 @@ const DELAY_MS: i64 = 2500;
 
 impl World {
     /// The two lowest bits of the seed select order by key and a delay.
-    fn delivery_rules(&self) -> DeliveryRules {
+    pub(super) fn delivery_rules(&self) -> DeliveryRules {
         let seed = self.scenario.seed;
         DeliveryRules { is_ordered: seed & 1 != 0, delay_ms: (seed & 2 != 0).then_some(DELAY_MS) }
     }
