@@ -27,7 +27,7 @@ pub fn run(megabytes: u64) -> Result {
     tools.wait_until_in_sync(TOPIC, 2);
     let (records, size) = ((bytes / RECORD_BYTES).to_string(), RECORD_BYTES.to_string());
     let load = ["--topic", TOPIC, "--num-records", &records, "--record-size", &size, "--throughput", "-1"];
-    tools.run("kafka-producer-perf-test", &load)?;
+    tools.run("kafka-producer-perf-test", &[&load[..], &["--producer-props", "batch.size=1000000"]].concat())?;
 
     let path = cluster.node(1).data().join(format!("{TOPIC}-0/{:020}.log", 0));
     let (segment, mut byte) = (File::options().read(true).write(true).open(&path)?, [0]);
