@@ -5,7 +5,7 @@ use raftsman_client::OffsetAt;
 
 use crate::consumer_groups::{Target, duration, time};
 use crate::failure::Failure;
-use crate::kafka::{ConnectionArguments, SERVERS_VARIABLE, variable};
+use crate::kafka::ConnectionArguments;
 
 /// The flags of kafka-streams-application-reset.sh.
 #[derive(Debug, Clone, Default, Args)]
@@ -56,10 +56,10 @@ pub struct StreamsResetArguments {
 }
 
 impl StreamsResetArguments {
-    /// Where the cluster is.
+    /// Keeps Kafka's default address. This tool deletes topics, so the environment must not redirect existing scripts.
     pub fn connection(&self) -> ConnectionArguments {
         let mut connection = self.connection.clone();
-        if !connection.has_address() && variable(SERVERS_VARIABLE).is_none() {
+        if !connection.has_address() {
             connection.bootstrap_server = Some("localhost:9092".to_owned());
         }
         connection
