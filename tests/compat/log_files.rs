@@ -24,7 +24,7 @@ fn kafkas_log_opens_here_and_both_dump_tools_agree_on_all_files() {
     let theirs = kafka.stop();
 
     let ours = take_over(&theirs, &written);
-    let corrupt = directory.path().join("damaged");
+    let corrupt = directory.path().join("corrupt");
     corruption(&ours.join("own-0"), &corrupt);
 
     let mut directories = vec![theirs.join("orders-0"), theirs.join("__consumer_offsets-0")];

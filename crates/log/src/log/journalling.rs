@@ -37,7 +37,7 @@ impl Log {
     }
 
     /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
-    /// segment fsync. The segment is synced later, by whoever calls [`Journal::turn`].
+    /// segment fsync. The segment is synced later, by the caller of [`Journal::turn`].
     pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
         if self.offline.is_none() && self.has_only_batches_to_flush() {
             if self.flushed_offset >= self.log_end_offset {

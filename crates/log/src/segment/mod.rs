@@ -80,7 +80,7 @@ pub(crate) struct Segment {
     created: WallTime,
     /// The seed for the roll jitter (`segment.jitter.ms`). It differs between logs.
     jitter_seed: u32,
-    /// Whether the indexes were built anew, so that the index files on disk may be stale.
+    /// Whether the indexes were rebuilt, so that the index files on disk may be stale.
     index_is_new: bool,
 }
 
