@@ -7,6 +7,7 @@ mod corruption;
 mod disk_faults;
 mod docker;
 mod ecosystem;
+mod harness;
 mod kubernetes;
 mod links;
 mod platforms;

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 
 use filter::SeccompFilter;
-pub use rules::{DiskCall, DiskFault, DiskFiles};
+pub use rules::{CallDecision, DiskCall, DiskFault, DiskFiles, decide};
 
 /// The disk of one node, with its present faults. Clones refer to the same disk.
 #[derive(Clone, Default)]

@@ -36,7 +36,7 @@ pub enum DiskFault {
 
 /// What happens to an intercepted call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum CallDecision {
+pub enum CallDecision {
     Proceed,
     Wait,
     Fail(Errno),
@@ -57,7 +57,7 @@ impl DiskFault {
 }
 
 /// Decides about a call that has waited for this long.
-pub(super) fn decide(faults: &[DiskFault], call: DiskCall, path: &Path, waited: Duration) -> CallDecision {
+pub fn decide(faults: &[DiskFault], call: DiskCall, path: &Path, waited: Duration) -> CallDecision {
     let decision_of = |fault: &DiskFault| match fault {
         DiskFault::Slow(_, _, delay) if waited >= *delay => CallDecision::Proceed,
         DiskFault::Slow(..) | DiskFault::Stalled(..) => CallDecision::Wait,
@@ -67,25 +67,4 @@ pub(super) fn decide(faults: &[DiskFault], call: DiskCall, path: &Path, waited: 
     let wait = decisions.contains(&CallDecision::Wait).then_some(CallDecision::Wait);
     let fail = || decisions.iter().copied().find(|decision| matches!(decision, CallDecision::Fail(_)));
     wait.or_else(fail).unwrap_or(CallDecision::Proceed)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_fault_affects_only_its_calls_and_files() {
-        let log = Path::new("/d/data/t-0/00000000000000000000.log");
-        let store = Path::new("/d/data/__cluster_metadata-0/db");
-        let slow = DiskFault::Slow(DiskCall::Flush, DiskFiles::All, Duration::from_secs(2));
-        let second = Duration::from_secs(1);
-        assert_eq!(decide(&[slow], DiskCall::Flush, log, second), CallDecision::Wait);
-        assert_eq!(decide(&[slow], DiskCall::Flush, log, 2 * second), CallDecision::Proceed);
-        assert_eq!(decide(&[slow], DiskCall::Write, log, second), CallDecision::Proceed);
-        let failing = DiskFault::Failing(DiskCall::Write, DiskFiles::Logs, Errno::NOSPC);
-        assert_eq!(decide(&[failing], DiskCall::Write, log, second), CallDecision::Fail(Errno::NOSPC));
-        assert_eq!(decide(&[failing], DiskCall::Write, store, second), CallDecision::Proceed);
-        let stalled = DiskFault::Stalled(DiskCall::Write, DiskFiles::All);
-        assert_eq!(decide(&[failing, stalled], DiskCall::Write, log, second), CallDecision::Wait);
-    }
 }

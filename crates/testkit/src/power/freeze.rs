@@ -17,23 +17,12 @@ pub fn freeze(process_id: u32) {
     wait_until(&format!("process {process_id} to stop"), Duration::from_secs(30), || {
         let threads = std::fs::read_dir(&threads).expect("a process that is there has threads");
         let mut stats = threads.filter_map(|thread| std::fs::read_to_string(thread.ok()?.path().join("stat")).ok());
-        stats.all(|stat| matches!(state(&stat), Some('T' | 't' | 'D' | 'Z' | 'X')))
+        stats.all(|stat| matches!(thread_state(&stat), Some('T' | 't' | 'D' | 'Z' | 'X')))
     });
 }
 
-/// The thread's state, which follows its name. The name is in parentheses and may contain any
-/// character.
-fn state(stat: &str) -> Option<char> {
+/// Parses the state in a thread's `stat` file. It follows the thread's name, which is in parentheses and may contain
+/// any character.
+pub fn thread_state(stat: &str) -> Option<char> {
     stat.rsplit(')').next()?.trim_start().chars().next()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_state_is_found_after_any_name() {
-        assert_eq!(state("12 (a) R b) T 1 12"), Some('T'));
-        assert_eq!(state("12 (raftsman) D 1 12"), Some('D'));
-    }
 }

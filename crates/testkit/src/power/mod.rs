@@ -7,6 +7,6 @@ mod loop_disk;
 mod loop_disks;
 
 pub use boot::Boot;
-pub use freeze::freeze;
+pub use freeze::{freeze, thread_state};
 pub use loop_disk::LoopDisk;
 pub use loop_disks::LoopDisks;

@@ -15,7 +15,7 @@ mod client;
 mod controller;
 mod environment;
 mod history;
-mod invariants;
+pub mod invariants;
 mod raft;
 mod run;
 mod scenario;
@@ -24,5 +24,6 @@ mod world;
 
 pub use invariants::Violation;
 pub use run::{RunReport, run};
+pub use scenario::topics::Cleanup;
 pub use scenario::{Fault, Scenario};
-pub use shrink::shrink;
+pub use shrink::{shrink, shrink_by, smaller_scenarios};

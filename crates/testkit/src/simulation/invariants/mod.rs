@@ -17,5 +17,11 @@ pub(crate) use logs::remote_logs::BUCKET_RULES;
 pub(crate) use logs::truth::known_by;
 pub(crate) use metadata::image_rules::is_leaderless_for_good;
 pub(crate) use observer::{Observer, Rollback};
-pub(crate) use violation::Checked;
-pub use violation::Violation;
+pub use violation::{Checked, Violation};
+
+// For the tests of the invariants themselves.
+pub use logs::compaction::{check as check_compaction, records_of};
+pub use logs::log_starts::LogStarts;
+pub use logs::marker_epochs::MarkerEpochs;
+pub use logs::transactions::LoggedMarker;
+pub use logs::truth::{BatchMark, Truth};

@@ -13,4 +13,4 @@ impl Violation {
     }
 }
 
-pub(crate) type Checked = Result<(), Violation>;
+pub type Checked = Result<(), Violation>;

@@ -23,7 +23,7 @@ pub(crate) struct TopicPlan {
 
 /// Which records a topic keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Cleanup {
+pub enum Cleanup {
     /// All but those that DeleteRecords removes.
     All,
     /// The newest ones; retention removes the others.

@@ -5,7 +5,7 @@ pub(super) mod compaction;
 pub(super) mod leader_completeness;
 pub(super) mod log_matching;
 pub(super) mod log_starts;
-mod marker_epochs;
+pub(super) mod marker_epochs;
 pub(super) mod offsets_in_order;
 pub(super) mod one_leader;
 pub(super) mod quorum_superset;

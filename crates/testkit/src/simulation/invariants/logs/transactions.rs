@@ -26,7 +26,7 @@ struct PartitionTransactions {
 
 /// A committed marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LoggedMarker {
+pub struct LoggedMarker {
     pub offset: Offset,
     pub producer: TransactionalProducer,
     pub end: TransactionEnd,

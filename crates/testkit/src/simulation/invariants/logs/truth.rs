@@ -11,7 +11,7 @@ use crate::simulation::invariants::violation::{Checked, Violation};
 
 /// The fields of a batch that the rules compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct BatchMark {
+pub struct BatchMark {
     pub base: i64,
     pub last: i64,
     pub epoch: i32,
@@ -28,13 +28,13 @@ impl BatchMark {
 /// Every record that was ever committed, which means that some leader's high watermark has passed
 /// it. It only grows.
 #[derive(Debug, Default)]
-pub(crate) struct Truth {
+pub struct Truth {
     partitions: BTreeMap<TopicIdPartition, PartitionTruth>,
 }
 
 /// The committed records of one partition.
 #[derive(Debug, Default)]
-pub(crate) struct PartitionTruth {
+pub struct PartitionTruth {
     pub(crate) batches: Vec<BatchMark>,
     /// The identifier of each record, by offset; see [`known_by`].
     pub values: BTreeMap<Offset, Bytes>,
