@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use crate::fs::read_full_at;
 
-    /// A file of ten bytes, of which reads that must not wait return nothing.
+    /// A file of ten bytes whose non-blocking reads always return 0 bytes.
     #[derive(Debug)]
     struct ReturnsZero;
 

@@ -162,7 +162,7 @@ pub enum LogError {
     },
 }
 
-/// Returns advice to append to the error message for a malformed file. Only `partition.metadata` has any.
+/// Returns advice to append to the error message for a malformed file. There is advice only for `partition.metadata`.
 fn remedy(path: &Path) -> &'static str {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("partition.metadata") => {

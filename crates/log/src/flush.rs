@@ -105,7 +105,8 @@ impl FlushTicket {
 
     /// Records that the whole volume was synced after [`FlushTicket::write_out`].
     pub(crate) fn on_volume_synced(&self) {
-        // A volume sync reports failed write-backs, but not every reason for which an earlier fsync may have failed.
+        // If an earlier fsync of this log failed, fail this flush too. A volume sync reports failed write-backs, but an
+        // fsync can also fail for other reasons.
         let failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some(error) = failure {
             self.outcome.get_or_init(|| Err(error));

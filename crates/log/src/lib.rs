@@ -8,8 +8,8 @@
 //! Rules that hold throughout:
 //! - The batches are authoritative. Indexes, snapshots and leader epochs are rebuilt from them when
 //!   in doubt.
-//! - Flushed data is never truncated silently: corruption below the recovery point is an error of
-//!   its own.
+//! - Flushed data is never truncated silently: corruption below the recovery point is reported as
+//!   [`LogError::CorruptBelowRecoveryPoint`].
 //! - Data from disk is checked before it is returned: CRC, offset and leader epoch of each batch.
 //! - A failed write or sync is final. The log returns the same error to every later call, because
 //!   only recovery, when the log is opened again, can tell what is on disk.
@@ -30,40 +30,39 @@
 //!   written by the next flush. If a truncation removes no records, the next append writes the
 //!   epochs.
 //!
-//! **Journal replay overwrites segment positions without reading them.** Any operation that puts
-//! other bytes there must first call [`Journal::forget`]: truncation, a reset, compaction, a repair,
-//! creating a replica, and promoting a copy. A log releases its journal entries only after an fsync of its
-//! own files. The recovery point covers only data that is synced in the segments.
+//! **Journal replay overwrites segment positions without reading them.** Any operation that puts other bytes there must
+//! first call [`Journal::forget`]: truncation, a reset, compaction, a repair, creating a replica, and promoting a
+//! future replica. A log releases its journal entries only after an fsync of its own files. The recovery point covers
+//! only data that is synced in the segments.
 //!
-//! **Checkpoint files identify partitions by name and may be older than the log.** After a
-//! truncation or reset, `recovery-point-cap` limits the offsets that are trusted in them. A new log
-//! start offset is durable only once the removal of that file is synced. A log that is reset to a
-//! later offset removes its newest segments first, so that a crash never exposes deleted records.
+//! **Checkpoint files identify partitions by name and may be older than the log.** After a truncation or reset, the
+//! log's `recovery-point-cap` file limits the checkpointed offsets that are trusted. A new log start offset is durable
+//! only once the removal of `recovery-point-cap` is synced. A log that is reset to a later offset removes its newest
+//! segments first, so that a crash never exposes deleted records.
 //!
-//! **A leader epoch that starts in an offset gap** is recorded at the start of the gap, whereas
-//! Kafka records it at the batch. A start that is too early only makes a follower fetch more; one
-//! that is too late would let a former leader keep uncommitted records. A log that is truncated
-//! within a gap ends at its last batch.
+//! **A leader epoch that starts in an offset gap** is recorded at the start of the gap, whereas Kafka records it at the
+//! batch. A start offset that is too early only makes a follower fetch more; a start offset that is too late would let
+//! a former leader keep uncommitted records. A log that is truncated within a gap ends at its last batch.
 //!
-//! **The checkpoint proves that a replica existed.** It is written within 100 ms of a log's first
-//! flush, and keeps the entries of replicas that failed to open until they are replicated again.
-//! Writing it visits all replicas. While many logs get their first records, the delay is therefore
-//! up to 100 ms per 1,000 replicas on the broker, and at most the regular interval of 5 s.
+//! **A checkpoint entry proves that a replica existed.** The checkpoint is written within 100 ms of a log's first
+//! flush. The entry of a replica that failed to open stays until the replica is replicated again. Writing the
+//! checkpoint visits all replicas. While many logs get their first records, the delay is therefore up to 100 ms per
+//! 1,000 replicas on the broker, and at most the regular interval of 5 s.
 //!
 //! # Recovery from inconsistent files
 //!
 //! - Of two conflicting batches, the corrupt one is the one after a gap, or the one with a leader
 //!   epoch that the log never had.
-//! - A gap between segments means a lost segment, unless Kafka's compaction may have left it: the
-//!   producer snapshot after the gap is Kafka's, or there is none and the preceding segment is
-//!   compacted. Such a snapshot never gets our extra bytes.
+//! - A gap between segments means a lost segment, unless Kafka's compaction may have left it: the producer snapshot
+//!   after the gap is Kafka's, or there is none and the preceding segment is compacted. Raftsman never adds its
+//!   snapshot trailer (see `producer::snapshot`) to a snapshot after such a gap.
 //! - An index entry with the position of an earlier batch is valid. Kafka indexes batches that it
 //!   appends together by the first position and the last offset.
-//! - A batch after a gap is corrupt if the index has another batch there and the order of offsets
-//!   breaks after it.
+//! - A batch after a gap is corrupt if the index has another batch at that position and the following offsets are out
+//!   of order.
 //! - A `.swap` file is trusted only if it ends where another segment begins.
-//! - Of two overlapping segments, the later one is removed if another segment begins where it ends
-//!   and no flushed data is affected.
+//! - Of two overlapping segments, the later one is removed if a third segment begins where the earlier one ends and no
+//!   flushed data is affected.
 //! - If several batches contradict `leader-epoch-checkpoint`, the batches are trusted: after a
 //!   power failure the file may be older than they are.
 //! - If one batch contradicts that file and the following ones do not, the batch is corrupt: no

@@ -44,8 +44,8 @@ impl LogStorage {
         outcome.map(Ok)
     }
 
-    /// Makes sure that an operation of several steps will be able to open its files. Call it before
-    /// the first step.
+    /// Reserves file descriptors, so that an operation with several steps can open its files. Call this before the
+    /// first step.
     pub(crate) fn reserve_files(&self) -> Result<(), StorageError> {
         self.fs.reserve_files(&self.directory).context("open", &self.directory)
     }

@@ -13,7 +13,7 @@ const NEWEST_TRIED: usize = 8;
 const OVERHEAD_BYTES: usize = 112;
 /// The maximum size of a slab: a buffer that consecutive small appends share, to save two allocations each.
 const MAX_SLAB_BYTES: usize = 32 << 10;
-/// A slab is no larger than the cached bytes divided by this, so that a log with little traffic reserves no memory.
+/// A slab's size is at most 1/N of the bytes in the cache, so that a log with little traffic reserves no memory.
 const SLABS_PER_CACHE: usize = 8;
 /// A slab has space for at least this many appends, so that little is wasted at its end.
 const APPENDS_PER_SLAB: usize = 8;

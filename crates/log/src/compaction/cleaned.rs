@@ -16,9 +16,8 @@ use crate::storage::LogStorage;
 /// indexes are renamed too.
 const SUFFIXES: [&str; 4] = ["index", "timeindex", "txnindex", "log"];
 
-/// The files of one segment in a state marked by a suffix: `.cleaned` while compaction writes them,
-/// `.swap` once they are complete and until they replace the originals, `.deleted` after they were
-/// replaced or deleted.
+/// The files of one segment in a state marked by a suffix: `.cleaned` while compaction writes them, `.swap` from their
+/// completion until they replace the originals, `.deleted` after they were replaced or deleted.
 #[derive(Debug)]
 pub(crate) struct CleanedFiles<'a> {
     pub(crate) storage: &'a LogStorage,
@@ -66,8 +65,8 @@ impl RenamedFiles {
         self.0.append(&mut later.0);
     }
 
-    /// Rolls the renames back after `error` and returns `error`, made permanent if the rollback fails. It can fail
-    /// because the delayed removal of an earlier segment with the same `.deleted` name has removed the file.
+    /// Rolls the renames back after `error` and returns `error`, made permanent if the rollback fails. The rollback can
+    /// fail if an earlier segment had the same `.deleted` name, and its delayed removal has removed the renamed file.
     pub(crate) fn undo(&self, storage: &LogStorage, error: StorageError) -> StorageError {
         let undone = self.0.iter().rev().try_for_each(|(from, to)| storage.fs.rename(to, from));
         if undone.is_ok() { error } else { error.into_permanent() }
@@ -220,7 +219,8 @@ mod tests {
     use crate::fs::FileSystem;
     use crate::sim::MemoryFs;
 
-    /// Deleted files are removed by name, and that can happen at any time.
+    /// The delayed removal of `.deleted` files goes by file name, so it can remove a file between a rename and its
+    /// undo.
     #[test]
     fn undo_does_not_restore_a_removed_file() {
         for gone in [None, Some("log"), Some("index")] {

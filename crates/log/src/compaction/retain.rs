@@ -13,7 +13,7 @@ pub(crate) struct RetentionRules<'a> {
     /// The offset map: the newest offset of each key in the dirty part of the log, up to `keys_end`.
     pub(crate) keys: &'a KeyOffsets,
     pub(crate) keys_end: Offset,
-    /// The last batches of each producer that the log still remembers.
+    /// The most recent batches of each producer in the log's producer state.
     pub(crate) last_batches: &'a HashMap<ProducerId, LastBatches>,
     /// Tombstones and markers from this offset on stay, however old they are.
     pub(crate) deletions_kept_from: Offset,

@@ -36,8 +36,8 @@ impl CheckpointEntry {
 }
 
 /// Access to the checkpoint files. A missing or corrupt file reads as an empty map, because it can be rebuilt from the
-/// logs. All changes are durable on return. `write_*` replaces all entries, and `update_*` keeps those of other
-/// partitions, at a cost that does not depend on their number.
+/// logs. All changes are durable on return. `write_*` replaces all entries, and `update_*` changes only the given
+/// partitions, at a cost that does not depend on the number of other partitions.
 impl LogDirectory {
     /// Replaces the content of all checkpoint files. Returns whether the high watermarks had to be written.
     pub fn write_checkpoints(&self, entries: &[(TopicPartition, CheckpointEntry)]) -> Result<bool, DirectoryError> {
@@ -144,7 +144,7 @@ impl LogDirectory {
         Ok(changed.into_iter().try_for_each(|file| file.write(&*self.fs).map(drop))?)
     }
 
-    /// Locks the files for a change, and reads them if it is the first.
+    /// Locks the checkpoint files for a change. The first call reads them from disk.
     fn offset_files(&self) -> Result<MutexGuard<'_, Vec<OffsetFile>>, DirectoryError> {
         let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
         for name in &NAMES[files.len()..] {

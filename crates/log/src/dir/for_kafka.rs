@@ -1,7 +1,7 @@
 //! Puts a log directory into a state that Kafka 3.3 and later can start on.
 //!
-//! Kafka knows neither our journal nor `recovery-point-cap`, and trusts files that we check. So
-//! every log is recovered here, and the checkpoint files get the results. Each step can be repeated
+//! Kafka knows neither our journal nor `recovery-point-cap`, and trusts some files that Raftsman verifies. Every log is
+//! therefore recovered here, and the resulting offsets are written to the checkpoint files. Each step can be repeated
 //! after a kill.
 
 use std::path::{Path, PathBuf};
@@ -47,7 +47,8 @@ impl LogDirectory {
     }
 
     /// Removes our trailer from a replica's producer snapshots. Kafka's cleaner leaves gaps between segments and keeps
-    /// the snapshots, and a later takeover would treat a gap before a snapshot with a trailer as a lost segment.
+    /// the snapshots, and a later takeover would mistake such a gap for a lost segment if the snapshot after the gap
+    /// still had the trailer.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {

@@ -64,7 +64,8 @@ impl LogDirectory {
     /// Undeletes kept replicas by durably renaming their directories to `<topic>-<partition>`. Unless the disk is full,
     /// their log start offsets are checkpointed first, so that a crash does not bring deleted records back.
     pub fn undelete_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
-        // The other offsets are cleared, because a crash may have left those of another topic with the same name.
+        // The entries in the other checkpoint files are cleared, because a crash may have left the entries of another
+        // topic with the same name.
         let entry = |start| CheckpointEntry { log_start_offset: Some(start), ..CheckpointEntry::default() };
         let entries: Vec<_> =
             partitions.iter().map(|(name, kept)| (name.clone(), entry(kept.log_start_offset))).collect();
@@ -99,7 +100,7 @@ impl LogDirectory {
     }
 
     /// Removes the directories of all deleted partitions immediately, except those kept for an undelete, and returns
-    /// the kept paths. Those must stay, because only current metadata can tell whether their topics have been
+    /// the kept paths. Kept replicas must stay, because only current metadata can tell whether their topics have been
     /// undeleted.
     pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let (kept, retired): (Vec<_>, Vec<_>) =

@@ -104,10 +104,9 @@ impl LogDirectory {
     }
 }
 
-/// Parses `meta.properties`. Version 0 comes from ZooKeeper-based Kafka and has `broker.id`, in the
-/// oldest releases nothing else. Version 1 has `node.id`. Like Kafka, this accepts neither key in place
-/// of the other. A version 1 file without a cluster id and a directory id is rejected: it would
-/// otherwise be taken for that of a node that has not joined a cluster yet.
+/// Parses `meta.properties`. Version 0 comes from ZooKeeper-based Kafka and has `broker.id`, in the oldest releases
+/// nothing else. Version 1 has `node.id`. As in Kafka, each version accepts only its own key. A version 1 file without
+/// a cluster id and a directory id is rejected: otherwise the node would seem not to have joined a cluster yet.
 pub(super) fn parse(text: &str) -> Result<MetaProperties, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
     let mut fields = Vec::new();

@@ -1,15 +1,16 @@
 //! One `*-offset-checkpoint` file and its change log.
 //!
-//! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry
-//! is therefore a checksum of the others. It has the form of a partition that cannot exist, so Kafka
-//! and earlier releases ignore it, and drop it with their first checkpoint.
+//! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry is therefore a
+//! checksum of the others. That entry names a partition that cannot exist, so Kafka and earlier releases ignore the
+//! entry, and drop it when they first write the file.
 //!
-//! A large file is not rewritten for a few partitions. Their entries are appended to the change log,
-//! `<name>.changes`, until that is about as large as the file. Two rules make this safe:
+//! A large file is not rewritten for a few partitions. Their entries are appended to the change log, `<name>.changes`,
+//! until the change log is about as large as the file. Two rules make this safe:
 //!
 //! - The change log only raises offsets and removes deleted partitions. Lowering an offset, as a truncation or a
 //!   recreated topic does, rewrites the file. A reader that misses changes therefore never gets too high an offset.
-//! - The checksum of a change includes that of the file, so the change is void once any program rewrites the file.
+//! - Each change's checksum includes the checkpoint file's checksum, so the change becomes invalid once any program
+//!   rewrites the file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -90,7 +91,8 @@ pub(super) struct OffsetFile {
     removed: Offsets,
     /// The changes that the next [`OffsetFile::write`] stores.
     pending: Vec<(TopicPartition, Offset)>,
-    /// The file as this process wrote it, or `None` if the next write has to rewrite it.
+    /// The size and checksum of the file as this process last wrote it, or `None` if the next write has to rewrite the
+    /// file.
     written: Option<WrittenFile>,
     /// The size of the change log, or 0 if it has no valid change.
     change_bytes: usize,
@@ -103,8 +105,8 @@ struct WrittenFile {
 }
 
 impl OffsetFile {
-    /// Reads the file and applies its change log. A missing or corrupt file has no entries. Neither has an empty one,
-    /// which Kafka creates long before its first checkpoint.
+    /// Reads the file and applies its change log. A missing, corrupt or empty file has no entries. Kafka creates an
+    /// empty file long before its first checkpoint.
     pub(super) fn read(fs: &dyn FileSystem, path: PathBuf) -> Result<OffsetFile, StorageError> {
         let mut file = OffsetFile {
             path,
@@ -143,7 +145,7 @@ impl OffsetFile {
         }
     }
 
-    /// Sets the entry of an existing partition in memory. With `None` it has no entry, which means offset 0.
+    /// Sets the entry of an existing partition in memory. `None` removes the entry, which is equivalent to offset 0.
     pub(super) fn set(&mut self, name: &TopicPartition, offset: Option<Offset>) {
         let previous = match offset {
             Some(offset) => self.offsets.insert(name.clone(), offset),
@@ -174,7 +176,7 @@ impl OffsetFile {
         self.write(fs)
     }
 
-    /// Rewrites the file if it lacks changes, or if it has become corrupt or was removed.
+    /// Rewrites the checkpoint file if there are changes to merge into it, or if it has become corrupt or was removed.
     pub(super) fn consolidate(&mut self, fs: &dyn FileSystem) -> Result<(), StorageError> {
         if self.has_changes() {
             self.written = None;
@@ -234,7 +236,8 @@ impl OffsetFile {
 
     fn rewrite(&mut self, fs: &dyn FileSystem) -> Result<WrittenFile, StorageError> {
         if self.change_bytes == 0 {
-            // A void change log would become valid again if the file got its earlier content back.
+            // Remove an outdated change log first. Its checksums would match again if the rewrite restored the
+            // checkpoint file's earlier content.
             self.remove_change_log(fs)?;
         }
         let text = format_offsets(self.offsets.iter().map(|(name, offset)| format_entry(name, *offset)).collect());

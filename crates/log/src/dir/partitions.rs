@@ -16,7 +16,7 @@ pub(super) const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
 /// The longest name that common file systems allow.
 const MAX_NAME_BYTES: usize = 255;
-/// How many topic ids a thread has to read to be worth starting.
+/// Listing the partitions starts one more thread for every this many `partition.metadata` files to read.
 const MIN_PARTITIONS_PER_THREAD: usize = 256;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

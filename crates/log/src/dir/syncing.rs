@@ -53,7 +53,7 @@ impl LogDirectory {
     /// Syncs the tickets of many logs in this directory. Pass each one to `Log::complete_flush` afterwards.
     ///
     /// # Errors
-    /// The error of the first ticket that failed. Each ticket also has an outcome of its own.
+    /// The error of the first ticket that failed. Each ticket also stores its own result.
     pub fn sync_tickets(&self, tickets: &[&FlushTicket]) -> io::Result<()> {
         self.sync_together(tickets, &|| ());
         tickets.iter().try_for_each(|ticket| ticket.sync())
@@ -81,7 +81,7 @@ impl LogDirectory {
     }
 }
 
-/// Works on the items on up to `threads` threads, including this one.
+/// Calls `work` for each item, using up to `threads` threads including the calling thread.
 pub(super) fn in_parallel<T: Sync>(items: &[T], threads: usize, work: impl Fn(&T) + Sync) {
     let next = AtomicUsize::new(0);
     let take_turns = || {

@@ -14,9 +14,9 @@ use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Vol
 const MAX_FILE_BYTES: u64 = 32 << 10;
 const MAX_CACHED_FILES: usize = 8;
 
-/// A file system that serves reads of one directory from its listing and from memory, until the first change. The
-/// directory must not be changed in any other way meanwhile. A file that was opened for reading does not show later
-/// changes.
+/// A file system that serves reads of one directory from its listing and from memory, until the first change made
+/// through this wrapper. Meanwhile, nothing else may change the directory. A file that was opened for reading does not
+/// show later changes.
 #[derive(Debug)]
 pub(crate) struct ListedFs {
     inner: Arc<dyn FileSystem>,

@@ -1,6 +1,6 @@
-//! The lock on a log directory. Linux has two kinds of file locks that do not see each other: Kafka
-//! takes a record lock (`fcntl`), and earlier versions of Raftsman take only `flock`. This takes
-//! both. On macOS and the BSDs `flock` excludes record locks, too.
+//! The lock on a log directory. Linux has two kinds of file locks that do not see each other: Kafka takes a record lock
+//! (`fcntl`), and earlier versions of Raftsman take only `flock`. `RealLock` takes both. On macOS and the BSDs `flock`
+//! excludes record locks, too.
 
 use std::fs::{File, OpenOptions};
 use std::io;

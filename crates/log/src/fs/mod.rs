@@ -80,8 +80,8 @@ impl DirectoryEntry {
 /// An exclusive lock on a file, released when dropped.
 pub trait FileLock: Send + Sync + fmt::Debug {}
 
-/// A handle for syncing a whole file system. Open it before the writes it has to sync, because it
-/// reports only write-backs that fail after that.
+/// A handle for syncing a whole file system. Open the handle before the writes that it has to sync, because it reports
+/// only write-backs that fail after it was opened.
 pub trait Volume: Send + Sync + fmt::Debug {
     /// Makes all writes and directory changes so far survive a power cut, including those of other processes.
     ///
@@ -201,7 +201,8 @@ pub trait File: Send + Sync + fmt::Debug {
         read_and_discard(self, offset, length)
     }
 
-    /// Returns the file's support for zero-copy reads, whose methods do not wait for the disk.
+    /// Returns this file as a [`ZeroCopyFile`], if it supports zero-copy reads. Pinning batches never waits for the
+    /// disk.
     fn zero_copy(&self) -> Option<&ZeroCopyFile> {
         None
     }

@@ -226,8 +226,8 @@ impl RealFile {
             }
         }
         if caches && whole_pages > 0 {
-            // Start the write-back now. Otherwise the next fsync could find gigabytes to write, and the
-            // disk would count as stalled.
+            // Start the write-back now. Otherwise the next fsync could find gigabytes to write, and take so long that
+            // the disk would be considered stalled.
             self.platform.begin_write_back(&self.file, offset, whole_pages as u64);
         }
         Ok(())
@@ -337,7 +337,7 @@ mod tests {
     use super::super::platform::linux::kernel_version;
     use super::*;
 
-    /// Large enough for the flag to be used, with a partial page at each end.
+    /// A write size that is large enough to use `RWF_DONTCACHE`. At `OFFSET`, the write has a partial page at each end.
     const LARGE: usize = 3 * DONTCACHE_FROM_BYTES + 777;
     const OFFSET: u64 = 1_000;
 
@@ -345,7 +345,7 @@ mod tests {
         (0..LARGE).map(|i| (i % 251) as u8 ^ seed).collect()
     }
 
-    /// A file system whose flagged writes are counted and return `outcome`.
+    /// Returns a file system whose `RWF_DONTCACHE` writes call `outcome`, and a counter of those writes.
     fn with(
         outcome: impl Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync + 'static,
     ) -> (RealFs, Arc<AtomicUsize>) {
@@ -374,7 +374,7 @@ mod tests {
                 assert_eq!(written[OFFSET as usize..], [content(1), first.to_vec(), second.to_vec()].concat());
                 assert_eq!(asked.load(Ordering::Relaxed), 1, "{rejection:?} once for all files of the directory");
 
-                // Another directory depends on its own file system only.
+                // The rejection does not disable the flag for another log directory.
                 other.open(&path, OpenMode::Create).unwrap().write_all_at(&content(4), 0).unwrap();
                 assert_eq!(other_asked.load(Ordering::Relaxed), i + 1);
                 assert_eq!(std::fs::read(&path).unwrap()[..LARGE], content(4));

@@ -220,7 +220,8 @@ impl TransactionIndex {
     }
 
     /// Returns the index file's length and CRC, against which the next startup verifies the file. The index must have
-    /// no pending entries. If the file is corrupt, the result matches no file, so that the index is rebuilt.
+    /// no pending entries. If the file is corrupt, returns an impossible length, so that the next startup rebuilds the
+    /// index.
     pub(crate) fn seal(&self, storage: &LogStorage, base_offset: Offset) -> Result<TransactionSeal, StorageError> {
         let content = self.intact_content(storage, base_offset)?;
         Ok(content.map_or(TransactionSeal { length: u32::MAX, crc: 0 }, |bytes| TransactionSeal::of(&bytes)))

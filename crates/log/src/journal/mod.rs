@@ -5,7 +5,7 @@
 //! sync their segments, so that the inactive file can be reused. A flush never waits for space: a log whose entry does
 //! not fit fsyncs its own files.
 //!
-//! An entry says which bytes a segment has at which position. Whatever replaces such bytes (a
+//! An entry holds a segment's bytes and their position in the segment. Any operation that replaces those bytes (a
 //! truncation, a compaction, a new replica) first calls [`Journal::forget`].
 
 mod file;

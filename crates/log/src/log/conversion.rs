@@ -119,8 +119,8 @@ impl Converter<'_> {
             && next_base > end
             && next_base - original.base_offset <= i64::from(i32::MAX)
         {
-            // Compaction has removed the last messages. Add a filler batch, because without a snapshot
-            // the gap would look like a lost segment.
+            // Compaction has removed the last messages. Add a filler batch, because without a producer snapshot,
+            // recovery would mistake the offset gap for a lost segment.
             output.push(&filler_batch(next_base - 1, epoch))?;
         }
         output.replace_original()?;

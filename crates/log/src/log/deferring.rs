@@ -45,20 +45,22 @@ impl Log {
         Ok(())
     }
 
-    /// Returns whether [`Log::begin_early_write`] is worth a call: the appends that were deferred since this last
-    /// returned true are too large for the journal.
+    /// Returns whether to call [`Log::begin_early_write`]. That is the case when the appends deferred since this method
+    /// last returned true are too large for the journal.
     pub fn request_early_write(&mut self) -> bool {
         self.active().request_write(MAX_JOURNALLED_BYTES)
     }
 
     /// Returns a function that writes the deferred appends, so that the next flush only has to sync them. The function
-    /// needs no lock on the log, may run during a flush, and makes nothing durable. It writes nothing that was written
-    /// or truncated meanwhile. If it fails, so does the next flush of the segment, unless the disk was only full.
+    /// needs no lock on the log, may run during a flush, and makes nothing durable. The function skips appends that
+    /// were written or truncated in the meantime. If it fails for any reason other than a full disk, the next flush of
+    /// the segment fails too.
     ///
     /// # Errors
     /// The segment file cannot be opened.
     pub fn begin_early_write(&self) -> Result<Option<impl FnOnce() -> Result<(), LogError> + use<>>, LogError> {
-        // A written file stays open until it is synced.
+        // Skip the early write if too many open files are unsynced, because a written file stays open until it is
+        // synced.
         if self.offline.is_some() || self.wants_files_flushed() {
             return Ok(None);
         }

@@ -11,14 +11,14 @@ use crate::storage::LogStorage;
 /// Compares the leader epochs of scanned batches with the checkpoint file. A batch's epoch is not
 /// covered by its CRC.
 ///
-/// After a power cut the file may be older than the batches; then all batches written since contradict
-/// it. If only a single batch does, and later ones agree with the file, there is corruption: either the
-/// batch has a wrong epoch or the file a wrong start offset.
+/// After a power cut the file may be older than the batches; then all newer batches contradict the file. If only one
+/// batch contradicts the file, and later batches agree with the file, there is corruption: either the batch has a wrong
+/// epoch or the file a wrong start offset.
 #[derive(Debug, Clone, Default)]
 pub(super) struct EpochComparison {
     contradictions: usize,
     suspect: Option<SuspectBatch>,
-    /// Whether a batch after the suspect agrees with the file.
+    /// Whether a batch after `suspect` agrees with the checkpoint file.
     is_confirmed: bool,
 }
 

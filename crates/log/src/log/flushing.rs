@@ -134,8 +134,8 @@ impl Log {
         }
     }
 
-    /// Returns whether `flush.messages` or `flush.ms` call for a flush now; `flush.ms` counts from the last time this
-    /// returned true. The broker may have to flush earlier, to acknowledge batches.
+    /// Returns whether `flush.messages` or `flush.ms` call for a flush now; `flush.ms` is measured from the last time
+    /// that this method returned true. The broker may have to flush earlier, to acknowledge batches.
     pub fn flush_is_due(&mut self, now: WallTime) -> bool {
         let unflushed = (self.log_end_offset - self.flushed_offset).max(0) as u64;
         if unflushed == 0 {
@@ -195,7 +195,8 @@ impl Log {
             self.names_changed += 1;
         }
         let path = snapshot_path(&storage, self.log_end_offset);
-        // An existing snapshot is valid, because truncation removes those after the new log end offset.
+        // An existing snapshot at this offset is still valid, because a truncation removes all snapshots above the new
+        // log end offset.
         if self.log_end_offset > self.log_start_offset && !storage.fs.exists(&path).context("check", &path)? {
             let base_offset = self.active().base_offset;
             let seal = self.active().transactions.seal(&storage, base_offset)?;

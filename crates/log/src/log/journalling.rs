@@ -50,8 +50,8 @@ impl Log {
         self.begin_flush().map(GroupTicket::Files)
     }
 
-    /// Returns whether only batches need a flush. The journal covers nothing else, because a replay only writes batches
-    /// into existing segments.
+    /// Returns whether batches are the only unflushed state. The journal cannot make anything else durable, because a
+    /// replay only writes batches into existing segments.
     fn has_only_batches_to_flush(&self) -> bool {
         !self.is_new
             && self.names_changed <= self.names_synced

@@ -144,9 +144,9 @@ impl Log {
         self.generation
     }
 
-    /// Returns whether a checkpointed log start offset would survive a power failure now. It would not if it exceeds
-    /// the limit in `recovery-point-cap`, which [`Log::restore_log_start_offset`] applies. That file exists from the
-    /// log's creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
+    /// Returns whether [`Log::restore_log_start_offset`] would accept this checkpointed log start offset after a power
+    /// failure now. An offset above the limit in `recovery-point-cap` is ignored. That file exists from the log's
+    /// creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
@@ -216,16 +216,16 @@ impl Log {
         self.epochs.end_offset_for(epoch, self.log_end_offset)
     }
 
-    /// Like [`end_offset_for`](Log::end_offset_for), but `None` for an epoch older than all known
-    /// ones: its records are deleted, so nothing is known about them.
+    /// Like [`end_offset_for`](Log::end_offset_for), but `None` for an epoch older than all known epochs. That epoch's
+    /// records are deleted, so its end offset is unknown.
     pub fn known_end_offset_for(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.oldest().filter(|oldest| epoch >= *oldest).and_then(|_| self.end_offset_for(epoch))
     }
 
-    /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this first, even
-    /// with nothing to append (KIP-101). No file is touched before the epoch's first batch, so that a broker
-    /// can take over thousands of partitions quickly. An epoch without batches may be forgotten at a restart:
-    /// this broker no longer leads it then, and the previous epoch ends at the same offset either way.
+    /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this first, even with
+    /// nothing to append (KIP-101). No file is touched before the epoch's first batch, so that a broker can take over
+    /// thousands of partitions quickly. A restart may lose an epoch without batches. That is harmless: after the
+    /// restart this broker no longer leads in that epoch, and the previous epoch ends at the same offset either way.
     ///
     /// # Errors
     /// `OffsetOutOfRange` if `start` is not the log's end, `StaleLeaderEpoch` for an older epoch,

@@ -89,10 +89,9 @@ impl LogOpening {
 }
 
 impl Log {
-    /// Opens a partition's log, creating it if its directory does not exist. After an unclean
-    /// shutdown, the segments from `recovery_point` on are checked batch by batch and truncated
-    /// after the last valid batch. The rest is synced before this returns, so all of it counts as
-    /// flushed.
+    /// Opens a partition's log, creating it if its directory does not exist. After an unclean shutdown, the segments
+    /// from `recovery_point` on are checked batch by batch and truncated after the last valid batch. The remaining
+    /// batches are synced before this returns, so the whole log counts as flushed.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -114,9 +113,8 @@ impl Log {
         Ok((log, recovery))
     }
 
-    /// Like [`Log::open`], but leaves the sync after an unclean shutdown to the next flush. Until
-    /// then only records below `recovery_point` count as flushed. For a broker that opens many logs
-    /// and then syncs them together.
+    /// Like [`Log::open`], but leaves the sync after an unclean shutdown to the next flush. Until then only records
+    /// below `recovery_point` count as flushed. This lets a broker open many logs and then sync them together.
     ///
     /// # Errors
     /// `CorruptBelowRecoveryPoint` if flushed data is corrupt or missing, `LegacyFormat` for messages from before v2
@@ -340,8 +338,8 @@ fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: W
     })
 }
 
-/// Returns the directory's topic id, which must be the expected one unless that is unknown. Writes
-/// the expected id if the directory has none.
+/// Returns the directory's topic id. The stored id must equal `expected`, unless `expected` is `TopicId::ZERO`
+/// (unknown). Writes `expected` if the directory has no topic id.
 fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: TopicId) -> Result<TopicId, LogError> {
     match stored {
         Some(found) if found == expected || expected == TopicId::ZERO => Ok(found),
@@ -359,7 +357,7 @@ fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: Topic
 /// deleted segments, and indexes without a log file.
 ///
 /// An index without a log file, below the first segment, means that a segment was lost. An interrupted deletion cannot
-/// leave one, because deletion renames the indexes first.
+/// leave such an index, because deletion renames the indexes first.
 fn list_segments(
     storage: &LogStorage,
     entries: &[DirectoryEntry],

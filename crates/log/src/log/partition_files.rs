@@ -63,7 +63,7 @@ pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
 /// The bounds are stored in `recovery-point-cap` and apply until the next checkpoint.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Caps {
-    /// The recovery point is at most this.
+    /// The highest checkpointed recovery point that is still valid.
     pub recovery_point: Offset,
     /// The highest checkpointed log start offset that is still valid. The records below it have not changed.
     pub log_start: Offset,

@@ -24,7 +24,8 @@ pub enum Transfer {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadData {
-    /// The batches before `chunks`, all of which have records. Empty unless the read allows zero-copy.
+    /// The batches that are pinned in the page cache. They precede `chunks`, and each has at least one record. Empty
+    /// unless the read allows zero-copy.
     pub pinned: Vec<PinnedBytes>,
     /// The batches in order; each chunk has only whole batches. The first batch may begin before
     /// the requested offset.
@@ -334,8 +335,8 @@ fn find_first_to_copy(
     Ok(find_first(storage, segment, file, from, offsets.end)?.map(|next| (from, next)))
 }
 
-/// Returns the first batch at or after `from` in a segment that ends at `end`. Checks that a gap before it is not the
-/// result of corruption.
+/// Returns the first batch at or after `from` in a segment that ends at `end`. If an offset gap precedes that batch,
+/// checks that corruption did not cause the gap.
 fn find_first(
     storage: &LogStorage,
     segment: &Segment,

@@ -61,7 +61,7 @@ pub(super) struct Keeping<'a> {
     pub(super) written_batches: bool,
     /// The quarantine directory in which recovery saves valid batches before it truncates them. Created on demand.
     pub(super) truncated_in: Option<&'a Path>,
-    /// Whether the given topic id is kept without a check, because the caller has just read it from the log.
+    /// Whether to trust the given topic id instead of reading `partition.metadata`, which the caller has just read.
     pub(super) topic_id: bool,
 }
 
@@ -85,7 +85,7 @@ pub(super) struct LoadedSegments {
     pub(super) scanned_from: Option<Offset>,
     /// Leader epochs of the scanned batches and the offset where each begins.
     pub(super) epochs: Vec<(LeaderEpoch, Offset)>,
-    /// Comparison of the scanned batches with the checkpoint file of the epochs.
+    /// The comparison of the scanned batches with `leader-epoch-checkpoint`.
     pub(super) epoch_comparison: EpochComparison,
     /// Index files that were rebuilt and not synced.
     pub(super) side_files: Vec<PathBuf>,
@@ -151,8 +151,8 @@ impl SegmentLoader<'_> {
         Ok(loaded)
     }
 
-    /// Returns whether a segment with this base offset may follow the loaded ones. If not, it is removed with all later
-    /// ones, unless that would remove flushed data, which is an error.
+    /// Returns whether a segment with this base offset may follow the loaded ones. If not, the caller removes the
+    /// segment, and usually all later segments too. Returns an error if that would remove flushed data.
     fn continues(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, LogError> {
         let end = loaded.log_end_offset;
         if base_offset == end || (base_offset > end && self.gap_is_from_compaction(loaded, base_offset)?) {
@@ -204,8 +204,8 @@ impl SegmentLoader<'_> {
             return Ok(false);
         }
         match loaded.segments.last() {
-            // Kafka's cleaner keeps segments that have become empty. In one of our logs an empty
-            // segment has lost its records.
+            // Kafka's cleaner keeps segments that have become empty. In a log that Raftsman wrote, an empty segment
+            // before a gap means that records were lost.
             Some(last) if last.size == 0 => Ok(self.clean_shutdown),
             Some(last) => last.shows_compaction(self.storage),
             None => Ok(false),

@@ -177,7 +177,8 @@ impl Log {
         let batches = bytes::Bytes::from(read.chunks.concat());
         let offsets = match first_base(&batches) {
             Some(base_offset) => base_offset.min(from)..read.next_offset,
-            // No batch was read. Report the offsets as a gap only as far as the next batch's base offset proves it.
+            // No batch was read. Report the offsets up to the next batch's base offset as a gap, because only those are
+            // known to have no records.
             None => {
                 let next = self.read(from, 1, self.log_end_offset, true)?;
                 from..next.chunks.first().and_then(|chunk| first_base(chunk)).unwrap_or(from).min(upto)

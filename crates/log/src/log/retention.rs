@@ -72,8 +72,8 @@ impl Log {
         Ok(self.take_offline_unless_transient(deleted)?)
     }
 
-    /// Starts a new segment if the active one has records older than `segment.ms`, or if it has to be
-    /// copied to object storage before retention can remove it. Returns whether it did.
+    /// Starts a new segment if the active one has records older than `segment.ms`, or if the active segment has to be
+    /// copied to object storage before retention can remove it. Returns whether a segment was rolled.
     ///
     /// # Errors
     /// An I/O error. The log goes offline, unless the error is transient: then the active segment stays, and retention
@@ -194,8 +194,8 @@ impl Log {
         outcome
     }
 
-    /// Removes an obsolete snapshot. On a full disk it may stay: its content is still valid, and
-    /// opening the log removes it.
+    /// Removes an obsolete snapshot. If the removal fails on a full disk, the snapshot stays. That is harmless: its
+    /// content is still valid, and the log removes the file when it is next opened.
     pub(super) fn forget_snapshot(&self, offset: Offset) -> Result<(), StorageError> {
         match remove_snapshot(&self.storage, offset) {
             Err(error) if error.is_out_of_space() => {

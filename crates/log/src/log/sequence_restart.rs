@@ -10,9 +10,9 @@ use super::Log;
 use crate::error::{AppendError, ReadError};
 
 impl Log {
-    /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch. It
-    /// applies only if the producer has not yet written in the current leader epoch, `epoch`. A batch that reuses
-    /// sequence numbers then counts as a duplicate only if its records match the stored ones.
+    /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch. A
+    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. A batch that
+    /// reuses sequence numbers then counts as a duplicate only if its records match the stored ones.
     ///
     /// # Errors
     /// An I/O error, or `OutOfOrderSequence` for new records with a used sequence other than 0.
@@ -57,8 +57,9 @@ impl Log {
         {
             return Ok(None);
         }
-        // Compare timestamps only at sequence 0, where the batch may be a restart and a duplicate is better than a lost
-        // batch. Otherwise ignore them, because some clients change them in a retry.
+        // Compare timestamps only at sequence 0, where the producer may have restarted its sequence: appending a
+        // duplicate is better than dropping a new batch. At other sequences, ignore timestamps, because some clients
+        // change them in a retry.
         let ignores_time = header.base_sequence != 0;
         if !ignores_time && !earlier.is_log_append_time() && earlier.base_timestamp != header.base_timestamp {
             return Ok(Some(false));

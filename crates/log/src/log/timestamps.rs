@@ -123,8 +123,8 @@ impl Log {
         self.storage.without_waiting(|storage| self.begin_lookup(storage, timestamp, None))
     }
 
-    /// Returns whether the result of a lookup, or its error, is still valid: the log was not truncated since it
-    /// started.
+    /// Returns whether the result of a lookup, or its error, is still valid: the log was not truncated, reset, repaired
+    /// or moved since the lookup was created.
     pub fn is_still_valid(&self, lookup: &TimestampLookup) -> bool {
         self.generation == lookup.generation
     }

@@ -257,8 +257,7 @@ impl Log {
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
-            // Clear the flag, because recovery's finding that the segment has no producers holds only
-            // until the next append.
+            // Clear `is_without_producers`: recovery set the flag, and the next append may add a producer.
             let is_without_producers = std::mem::take(&mut self.segments[i].is_without_producers);
             if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
@@ -280,8 +279,8 @@ impl Log {
     }
 
     /// Corrects transactions that are open in the snapshot at `snapshot_at`, but whose first batch no longer exists.
-    /// Each now starts at the producer's next batch. If there is none, compaction has removed the marker too, and the
-    /// transaction is closed.
+    /// The start of such a transaction moves to the producer's next batch. If the producer has no later batch,
+    /// compaction has removed the marker too, and the transaction is closed.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
             // A transaction's first batch may be missing because of corruption rather than compaction.

@@ -9,8 +9,8 @@ use crate::segment::Segment;
 impl Log {
     /// Truncates the log so that nothing at or after `offset` is left, and removes epochs that start there. A batch
     /// that contains `offset` is removed as a whole. Returns the new log end offset. The removal of records is durable
-    /// on return. If no record was removed, or writing the epoch file hit a transient error, that file is left to the
-    /// next append. If the broker restarts first, the epochs must be truncated again.
+    /// on return. If no record was removed, or writing the epoch file hit a transient error, the next append updates
+    /// the epoch file. If the broker restarts before that append, the epochs must be truncated again.
     ///
     /// # Errors
     /// An I/O error. The log goes offline, unless the error is transient: then it is unchanged, and the call can be
@@ -82,10 +82,9 @@ impl Log {
         }
     }
 
-    /// Sets the log start offset from `log-start-offset-checkpoint` right after the log was opened.
-    /// Ignores the checkpoint if the log was created, or truncated below that offset, after it was
-    /// written: it may describe an earlier partition of the same name, or records that were
-    /// replaced.
+    /// Sets the log start offset from `log-start-offset-checkpoint` right after the log was opened. Ignores the
+    /// checkpoint if the log has since been created, or truncated below that offset. The checkpoint may then describe
+    /// an earlier partition of the same name, or records that were replaced.
     ///
     /// # Errors
     /// As for [`Log::advance_log_start_offset`].

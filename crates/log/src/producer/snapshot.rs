@@ -1,10 +1,10 @@
 //! Kafka's producer snapshot, version 1: the version, a CRC-32C of the rest, and an array of
 //! producers with the last batch of each.
 //!
-//! Our snapshots have one entry for each remembered batch of a producer, oldest first: after a leader
-//! has restarted, a client may repeat all five requests in flight. Kafka uses the last entry of each
-//! id, so it reads these files correctly. The producers are ordered by their last activity, because the
-//! entry of a producer without a batch has no offset that would show it.
+//! Our snapshots have one entry for each remembered batch of a producer, oldest first: after a leader has restarted, a
+//! client may repeat all five requests in flight. Kafka uses the last entry of each id, so it reads these files
+//! correctly. The producers are ordered by their last activity, because a producer without a batch has no offset from
+//! which to restore its place in the eviction order.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};

@@ -153,7 +153,7 @@ impl ProducerState {
             return Err(AppendError::OutsideOfTransaction { producer_id });
         }
         if header.base_sequence == NO_SEQUENCE {
-            // A group's coordinator writes offsets for a producer without sequence numbers.
+            // The group coordinator writes a producer's transactional offset commits without sequence numbers.
             return Ok(SequenceCheck::Next);
         }
         let expected = match (got == current, entry.last_sequence()) {
@@ -274,9 +274,9 @@ impl ProducerState {
         }
     }
 
-    /// Forgets producers that were idle for `expiration_ms`, then the longest idle ones above
-    /// `limit`. Producers with an open transaction stay, because its marker refers to them.
-    /// Times in the future, which a restart can leave, count as now.
+    /// Forgets producers that were idle for `expiration_ms`, then evicts the least recently active producers in excess
+    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. A
+    /// `seen_at` in the future, such as `NOT_SEEN` after a restart, is set to `now`.
     pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64, limit: usize) {
         let forgotten_marker = &mut self.forgotten_marker;
         self.producers.retain(|_, entry| {

@@ -1,9 +1,9 @@
 //! Repairs one corrupt segment with batches from another copy of the log.
 //!
-//! [`scan`] finds the valid batches of a file. [`SegmentRepair`] tracks the offsets that are missing
-//! between them, and writes a complete segment beside the old one. Both work without the log's
-//! lock, because sealed segments do not change. Only the swap needs the log (`log::repairing`).
-//! [`salvage`] reads from files that no log has open. [`torn`] tells corruption from a torn write.
+//! [`scan`] finds the valid batches of a file. [`SegmentRepair`] tracks the offsets that are missing between those
+//! batches, and writes a complete segment beside the corrupt one. Both work without the log's lock, because sealed
+//! segments do not change. Only the swap needs the log (`log::repairing`). [`salvage`] reads from files that no log has
+//! open. [`torn`] tells corruption from a torn write.
 
 mod salvage;
 mod scan;

@@ -28,7 +28,8 @@ pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
     /// The first offset that may not have been flushed. From here on, a batch found after corrupt bytes is accepted
-    /// only if its offset follows on from them, because a crash can leave stale disk blocks in the file.
+    /// only if its offset continues the offsets of the corrupt batches, because a crash can leave stale disk blocks in
+    /// the file.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.

@@ -221,9 +221,9 @@ impl SegmentRepair {
         Some((expected, records))
     }
 
-    /// Whether the fetched batches are those that the segment had. Replicas compact independently,
-    /// and a range from a different state of compaction may lack a tombstone that this log still
-    /// needs, or have a record whose tombstone it has removed.
+    /// Whether the fetched batches are the same as the segment's original batches. They can differ because replicas
+    /// compact independently: the other replica may have removed a tombstone that this log still needs, or kept a
+    /// record whose tombstone this log has removed.
     pub fn restores_original(&self) -> bool {
         let target = &self.target;
         !target.is_compacted

@@ -50,8 +50,8 @@ pub(crate) fn written_end(
     Ok(is_corrupt.then_some(offset + Offset::from(records)))
 }
 
-/// Whether any disk sector's part of `bytes` is all zeros, which suggests that the sector was never written.
-/// `bytes` starts at the file position `position`, with the batch whose base offset is `offset`.
+/// Whether `bytes` has only zeros within some disk sector, which suggests that the sector was never written. `bytes`
+/// starts at the file position `position`, with the batch whose base offset is `offset`.
 fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     let first_length = SECTOR_BYTES - (position % SECTOR_BYTES as u64) as usize;

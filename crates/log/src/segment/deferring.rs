@@ -67,7 +67,8 @@ impl Segment {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }
 
-    /// Returns true once for each run of more than `bytes` that are deferred and not durable.
+    /// Returns whether an early write is due: more than `bytes` deferred bytes are neither durable nor covered by an
+    /// earlier call that returned true.
     pub(crate) fn request_write(&mut self, bytes: u64) -> bool {
         let from = self.durable_size();
         self.pending.as_mut().is_some_and(|pending| pending.request_write(from, bytes))

@@ -138,8 +138,8 @@ impl Segment {
         Ok(segment)
     }
 
-    /// Adds a batch at `position` to the indexes. As in Kafka, the batch gets an entry only if
-    /// enough bytes came since the last one.
+    /// Adds a batch at `position` to the indexes. As in Kafka, the batch gets an entry only if more than
+    /// `index_interval_bytes` were appended since the last entry.
     pub(crate) fn note_batch(&mut self, position: u64, header: &BatchHeader, index_interval_bytes: u64) {
         if position == 0 {
             self.first_timestamp = header.max_timestamp;
@@ -278,8 +278,8 @@ impl Segment {
         self.first_timestamp
     }
 
-    /// Whether offsets are missing between batches or records. That is a sign of compaction and
-    /// explains a gap after the segment.
+    /// Whether offsets are missing between batches or records. If so, the segment was compacted, so an offset gap after
+    /// the segment need not mean lost data.
     pub(crate) fn shows_compaction(&self, storage: &LogStorage) -> Result<bool, StorageError> {
         let mut expected = self.base_offset;
         let mut shows = false;
@@ -464,7 +464,8 @@ impl Segment {
         }
     }
 
-    /// Removes the segment's files durably, so that segments disappear in order.
+    /// Removes the segment's files and syncs the directory, so that a crash cannot reorder the removals of several
+    /// segments.
     pub(crate) fn remove(&self, storage: &LogStorage) -> Result<(), StorageError> {
         self.remove_files(storage)?;
         storage.sync_directory()

@@ -47,7 +47,7 @@ struct WriteState {
     written: u64,
     /// Set when the log has written or discarded all remaining deferred appends. Flushes then must not write any more.
     closed: bool,
-    /// The error of a failed write, unless the disk was only full. It keeps other threads from retrying the write.
+    /// The error of a failed write, which keeps other threads from retrying the write. It is not set for a full disk.
     failure: Option<String>,
 }
 
@@ -150,7 +150,8 @@ impl PendingWrites {
         granted
     }
 
-    /// Returns true once for each run of more than `bytes` that were deferred beyond the position `from`.
+    /// Returns whether an early write is due: the deferred appends end more than `bytes` beyond both the file position
+    /// `from` and the last requested write. If so, records the request.
     pub(crate) fn request_write(&mut self, from: u64, bytes: u64) -> bool {
         let end = self.start + self.bytes;
         let is_due = end > self.requested.max(from) + bytes;

@@ -12,7 +12,8 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, MIN_PINNED_BYTES, PinnedBatches, ZeroCopyFile, with_descriptor_retry};
 use crate::storage::LogStorage;
 
-/// The most that is pinned in one step, so that a read that exceeds the pipe budget can still use a part of it.
+/// The maximum number of bytes pinned in one step. A read that exceeds the pipe budget can then still pin its first
+/// batches.
 const MAX_PINNED_BYTES: usize = 4 << 20;
 
 impl Segment {
@@ -27,7 +28,8 @@ impl Segment {
         Some(pinned)
     }
 
-    /// Records that a read has verified these batches. Deferred writes are left out, as they were not read from the file.
+    /// Records that a read has verified these batches. Deferred writes are left out, because they were read from memory
+    /// and not from the file.
     pub(crate) fn mark_verified(&self, file: &dyn File, position: u64, batches: &Bytes) {
         let Some(file) = file.zero_copy() else { return };
         let written = self.size - self.pending.as_ref().map_or(0, PendingWrites::bytes);
@@ -47,8 +49,8 @@ impl Segment {
             .context("truncate", &self.path(storage))
     }
 
-    /// Closes the file unless it has verified batches, which only the open file knows. The limit on open files may
-    /// still close it.
+    /// Closes the file unless it has enough verified batches for a zero-copy read, because closing the file discards
+    /// the record of which batches are verified. The limit on open files may still close the file.
     pub(crate) fn close_cold_file(&mut self) {
         let file = self.file.if_open();
         if !file.is_some_and(|file| file.zero_copy().is_some_and(ZeroCopyFile::has_verified_batches)) {

@@ -12,9 +12,9 @@ use super::{PageCache, Platform, VolumeSync, whole_file};
 /// `RWF_DONTCACHE`, since Linux 6.14. Most system headers do not have it yet.
 const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
 
-/// `f_type` of the file systems whose `syncfs` waits for the disk and reports failed write-backs:
-/// ext4 (and ext2 and ext3, which share its number) and XFS. On FUSE it has no effect, on overlayfs
-/// it hides failed write-backs, and for others this is unknown.
+/// `f_type` of the file systems whose `syncfs` waits for the disk and reports failed write-backs: ext4 (and ext2 and
+/// ext3, which share its number) and XFS. `syncfs` has no effect on FUSE and hides failed write-backs on overlayfs. Its
+/// behavior on other file systems is unknown.
 const RELIABLE: [u32; 2] = [0xef53, 0x5846_5342];
 
 /// The first kernel whose `syncfs` reports a failed write of the file system's journal. Failed write-backs are reported

@@ -15,7 +15,8 @@ use rustix::io::Errno;
 
 use super::{FileEvent, PageCache};
 
-/// `f_type` of ext4 and XFS. They read the disk on the calling thread, and a direct write invalidates cached pages.
+/// `f_type` of ext4 and XFS, the file systems that support zero-copy reads. Both read the disk on the calling thread,
+/// which `blocks_read` needs, and invalidate cached pages on a direct write, which `detach_page` needs.
 const SUPPORTED: [u32; 2] = [0xef53, 0x5846_5342];
 /// The default of `fs.pipe-user-pages-soft`.
 const DEFAULT_PIPE_PAGES: usize = 16_384;
@@ -44,7 +45,8 @@ impl PageCache for LinuxPageCache {
         self.page_bytes as u64
     }
 
-    /// Half of the user's limit, because all processes of a user who reaches it get tiny pipes.
+    /// Returns half of `fs.pipe-user-pages-soft`. Once a user reaches that limit, all of the user's processes get tiny
+    /// pipes.
     fn pipe_allowance_bytes(&self) -> usize {
         let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap_or_default();
         match limit.trim().parse().unwrap_or(DEFAULT_PIPE_PAGES) {
@@ -110,7 +112,8 @@ impl PageCache for LinuxPageCache {
         read(".").or_else(|| read(".."))?.trim().parse::<u64>().ok()?.checked_mul(1024)
     }
 
-    /// `cachestat` would need no mapping, but it also counts pages that are still being read.
+    /// Uses `mincore` on a temporary mapping. `cachestat` would need no mapping, but it also counts pages that are
+    /// still being read from disk.
     fn is_resident(&self, file: &File, range: Range<u64>) -> io::Result<bool> {
         let start = range.start - range.start % self.page_bytes();
         let length = (range.end - start) as usize;

@@ -47,7 +47,7 @@ pub(super) trait Platform: Debug + Sync {
         0
     }
 
-    /// Prepares zero-copy reads. After an error, all reads copy.
+    /// Returns the page cache operations that zero-copy reads need. If this call fails, all reads copy their data.
     fn page_cache(&self) -> io::Result<Box<dyn PageCache>> {
         Err(io::Error::new(ErrorKind::Unsupported, "they need Linux"))
     }
@@ -80,12 +80,14 @@ pub(super) trait PageCache: Debug + Send + Sync {
     /// Checks that the other methods are reliable for this file.
     fn check_support(&self, file: &File) -> io::Result<()>;
 
-    /// Subscribes to the events of a file's other handles. Returns the ID that the events have.
+    /// Starts watching for other handles of the file being opened or closed. Returns the watch ID, which `take_events`
+    /// reports with each event.
     fn watch(&self, file: &File) -> io::Result<i32>;
 
     fn unwatch(&self, id: i32) -> io::Result<()>;
 
-    /// Visits the events since the last call. Consecutive equal events may be merged. An error means that some are lost.
+    /// Visits the events since the last call. Consecutive equal events may be merged. An error means that events were
+    /// lost.
     fn take_events(&self, visit: &mut dyn FnMut(i32, FileEvent)) -> io::Result<()>;
 
     /// How many blocks the calling thread has requested from disks, including readahead.

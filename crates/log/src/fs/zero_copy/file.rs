@@ -10,12 +10,14 @@ use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy, lock};
 use crate::fs::File;
 use crate::fs::real::RealFile;
 
-/// A file is watched from its first write or verified read of this size on, so that quiet logs cost nothing.
+/// A file gets an inotify watch only after a write or verified read of at least this size, so that logs with little
+/// traffic cost nothing.
 const MIN_WATCHED_BYTES: usize = 8 << 10;
 /// The largest page or file system block. A disk read starts at most this far before the requested position.
 const MAX_BLOCK_BYTES: u64 = 64 << 10;
-/// How far readahead reaches beyond a read, in windows of the device's readahead size or the read's length, whichever is
-/// larger. Linux skips up to one cached window, loads one, and may round up to a folio.
+/// The number of windows that the kernel's readahead can reach beyond a read. A window is the device's readahead size
+/// or the read's length, whichever is larger. Linux skips up to one cached window, loads one window, and may round up
+/// to a folio.
 const MAX_READAHEAD_WINDOWS: u64 = 3;
 
 /// A segment file that knows which of its cached batches are verified.
@@ -60,8 +62,9 @@ impl ZeroCopyFile {
         })
     }
 
-    /// Pins verified batches from the start of `range` on that end within `range` and `upto`. After `None`, the caller
-    /// reads the batches as usual, which also reports any problem of the file.
+    /// Pins the consecutive verified batches at the start of the byte range `range`. No pinned batch extends beyond
+    /// `range` or the offset `upto`. If the result is `None`, the caller falls back to a copying read, which also
+    /// reports any error.
     pub(crate) fn pin(&self, range: Range<u64>, upto: Offset) -> Option<PinnedBatches> {
         let watch = self.watch()?;
         let _access = self.access.try_write().ok()?;
@@ -90,7 +93,8 @@ impl ZeroCopyFile {
         self.detect_disk_reads(position, length, call)
     }
 
-    /// Runs a call that reads `length` bytes. If it uses the disk, forgets all batches that it may have loaded.
+    /// Runs a call that reads `length` bytes. If the call reads from the disk, all batches that it or its readahead may
+    /// have loaded stop counting as verified.
     fn detect_disk_reads<T>(&self, position: u64, length: usize, call: impl FnOnce() -> T) -> T {
         let Some(watch) = self.watch() else { return call() };
         let before = watch.tracker.cache.blocks_read();
@@ -145,7 +149,8 @@ impl File for ZeroCopyFile {
         self.access_at(offset, 0, || self.inner.write_all_at(bytes, offset))
     }
 
-    /// Only a leader's appends are cached writes, and each of their pieces consists of validated batches.
+    /// Marks the written batches as verified if the write stays in the page cache. Only a leader's appends stay cached,
+    /// and each of their pieces consists of validated batches.
     fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
         self.access_at(offset, 0, || self.inner.write_pieces_at(pieces, offset))?;
         if self.inner.caches_writes.load(Ordering::Relaxed) {

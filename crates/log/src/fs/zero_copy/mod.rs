@@ -6,9 +6,10 @@
 //!
 //! A page that was evicted and read again must be verified again, but the kernel does not tell where a cached page
 //! came from. So a file's batches stop counting as verified when:
-//! - a call on the log's own handle reads from the disk, and they are within reach of its readahead;
+//! - a call on the log's own handle reads from the disk, and its readahead may have loaded those batches;
 //! - any other handle of the file is opened or closed, in any process;
-//! - they reach `MAX_AGE_SECONDS`, which covers a handle that was open before the file was watched.
+//! - they were verified `MAX_AGE_SECONDS` ago. This limit covers handles that were opened before the file was watched,
+//!   and so went unnoticed.
 
 mod file;
 mod spans;
@@ -33,12 +34,12 @@ use crate::tail_cache::CacheBudget;
 pub(crate) const MIN_PINNED_BYTES: usize = 96 << 10;
 /// The largest pipe that an unprivileged process gets by default.
 const MAX_PIPE_BYTES: u64 = 1 << 20;
-/// The least that a pipe is charged to the budget, which thereby limits file descriptors too.
+/// Each pipe is charged at least this many bytes, so that the byte budget also limits the number of file descriptors.
 const MIN_PIPE_BYTES: usize = 128 << 10;
 const MAX_AGE_SECONDS: u32 = 300;
 const EXPIRY_INTERVAL_SECONDS: u32 = 10;
 
-/// What the log directories of a broker share for zero-copy reads. Disabled by default.
+/// The state for zero-copy reads that all log directories of a broker share. Zero-copy reads are disabled by default.
 #[derive(Debug, Default)]
 pub struct ZeroCopy {
     max_pipes: OnceLock<usize>,
@@ -117,7 +118,7 @@ impl Tracker {
         self.refresh();
         let mut watched = lock(&self.watched);
         let id = self.cache.watch(file)?;
-        // The handles of one file get the same ID.
+        // inotify returns the same watch ID for all handles of a file, so only one handle can be registered.
         let Entry::Vacant(entry) = watched.by_id.entry(id) else { return Err(io::ErrorKind::AlreadyExists.into()) };
         Ok(Watch { tracker: Arc::clone(self), id, readahead_bytes, state: Arc::clone(entry.insert(Arc::default())) })
     }

@@ -3,7 +3,8 @@ use std::ops::Range;
 use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
 
-/// Consecutive batches share a span up to this size. A zero-copy read ends with a span, and the rest is copied.
+/// Consecutive batches share a span up to this size. A zero-copy read can end only at the end of a span; any further
+/// batches are copied.
 const MAX_SPAN_BYTES: u32 = 128 << 10;
 
 /// The batches of a segment file that this process has written or verified, ordered by position. The spans also tell a
@@ -29,7 +30,7 @@ impl VerifiedSpans {
         })
     }
 
-    /// Adds the batches at `position`. Empty batches are left out, because a fetch has to remove them from its response.
+    /// Adds the batches at `position`. Empty batches are left out, because a fetch response must not include them.
     pub(super) fn add(&mut self, mut position: u64, mut batches: &[u8], now: u32) {
         while let Ok(header) = BatchHeader::parse(batches)
             && let Some(rest) = batches.get(header.size_in_bytes()..)
@@ -57,8 +58,8 @@ impl VerifiedSpans {
         }
     }
 
-    /// Returns the position and offset after the consecutive spans at the start of `range`, as far as these spans end
-    /// within `range` and `upto`.
+    /// Returns the file position and the offset at which the consecutive spans at the start of `range` end. Stops
+    /// before a span that extends beyond `range` or the offset `upto`.
     pub(super) fn end_within(&self, range: Range<u64>, upto: Offset) -> Option<(u64, Offset)> {
         let mut found = None;
         let mut position = range.start;

@@ -57,7 +57,7 @@ fn a_completed_update_survives_any_fault_and_power_cut() {
             let (fs, directory) = filled();
             fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
             let mut possible = vec![10];
-            // The return to 10 gives the file its first content back.
+            // Going back to offset 10 restores the checkpoint file's original content.
             for offset in [11, 10, 12, 13, 14, 15, 16, 17] {
                 if directory.update_log_start_offsets(&[(name(0), offset)]).is_ok() {
                     possible.clear();

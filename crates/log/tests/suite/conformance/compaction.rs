@@ -89,7 +89,7 @@ fn records(log: &Log) -> Vec<(Offset, String, Option<String>)> {
     read_all(log).iter().flat_map(of_batch).collect()
 }
 
-/// The table of a reader that keeps the newest value of each key.
+/// Returns the newest value of each key, as a consumer that reads the whole log would materialize it.
 pub fn table(log: &Log) -> BTreeMap<String, String> {
     let mut table = BTreeMap::new();
     for (_, key, value) in records(log) {

@@ -39,7 +39,8 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
                 2 => rig.fs.crash_with(|_| Survival::All),
                 _ => rig.fs.crash_with(|_| Survival::Zeros),
             }
-            // The recovery is interrupted as well, and a second one finds what both left.
+            // The recovery is interrupted as well, and a second recovery has to handle the files that both
+            // interruptions left.
             for again in 0..40 {
                 rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip: again, fault: Fault::PowerCut });
                 if rig.try_open(false, end).is_ok() {

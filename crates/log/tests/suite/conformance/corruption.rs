@@ -140,7 +140,7 @@ fn a_missing_first_segment_is_reported() {
     }
 }
 
-/// The marker of a clean shutdown counts only if the log ends at its recovery point.
+/// The clean shutdown marker is trusted only if the log ends at its recovery point.
 #[test]
 fn a_clean_shutdown_marker_counts_only_at_the_recovery_point() {
     let mut rig = filled();
@@ -283,9 +283,8 @@ fn two_epochs(flushed: usize) -> Rig {
     rig
 }
 
-/// A batch next to an epoch boundary that has the neighbouring epoch. Neither its CRC nor the
-/// surrounding batches contradict it, but the file of leader epochs does, because it is written
-/// before any batch of an epoch.
+/// Corruption gives a batch at an epoch boundary the neighbouring leader epoch. Neither the CRC nor the surrounding
+/// batches reveal this, but `leader-epoch-checkpoint` does, because that file is written before any batch of an epoch.
 #[test]
 fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
     for (at, mask) in [(3, 1), (4, 1)] {

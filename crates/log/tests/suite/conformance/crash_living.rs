@@ -20,13 +20,13 @@ use super::rig::{NOW, Rig};
 struct Promised {
     /// The offset of the newest record appended for each key.
     written: BTreeMap<String, Offset>,
-    /// The same as of the last flush.
+    /// The value of `written` at the last flush.
     flushed: BTreeMap<String, Offset>,
     /// The values of every record ever appended, by offset and key.
     ever: BTreeMap<(Offset, String), Vec<String>>,
     /// Retention may have removed records below this offset.
     may_be_gone_below: Offset,
-    /// The last values written to the checkpoint files. Lower ones would be a loss.
+    /// The last values written to the checkpoint files. Finding lower values after a crash means that a write was lost.
     checkpointed: Checkpointed,
     was_closed: bool,
 }

@@ -79,7 +79,7 @@ fn a_corrupt_checkpoint_never_yields_a_wrong_offset() {
         flipped[bit / 8] ^= 1 << (bit % 8);
         for content in [&flipped[..], &bytes[..bit / 8]] {
             put(&fs, path, content);
-            // A corrupt checksum entry may pass for another topic's.
+            // A corrupt checksum line may parse as an entry of the topic `__checksum`.
             let mut read = dir.read_log_start_offsets().expect("read");
             read.retain(|at, _| &*at.topic != "__checksum");
             assert!(read.is_empty() || read == offsets, "bit {bit}: {read:?}");
@@ -353,7 +353,7 @@ fn ends_after_crash(fs: &MemoryFs) -> Vec<Offset> {
     directory(fs).partitions().expect("listed").into_iter().map(opened).map(|log| log.log_end_offset()).collect()
 }
 
-/// A sync of the volume fails because of any file on it. The file's own handle tells whether the
+/// A failed write-back of any file makes the volume sync fail. An fsync of the log's own files then shows whether the
 /// log is affected.
 #[test]
 fn a_failed_write_back_of_another_program_affects_no_log() {

@@ -146,8 +146,8 @@ impl Model {
         self.of_producer(producer).rev().take_while(|appended| appended.ends.is_none())
     }
 
-    /// Where the last stable offset may be. Deleted records of an open transaction may count or
-    /// not, but a transaction without any other records is over.
+    /// The range of valid last stable offsets. An open transaction's deleted records may or may not hold the offset
+    /// back, but a transaction whose records are all deleted is closed.
     fn last_stable_offset(&self) -> RangeInclusive<Offset> {
         let readable = |producer| self.open_batches(producer).filter(|batch| batch.last >= self.start).last();
         let open = TRANSACTIONAL.filter_map(|producer| {
@@ -318,7 +318,8 @@ fn note(model: &mut Model, info: AppendInfo, producer: i64, ends: Option<bool>, 
     model.end = last + 1;
 }
 
-/// Ends a producer's transaction. Coordinators also do that where it has no records.
+/// Ends a producer's transaction. Coordinators also write markers to partitions in which the transaction has no
+/// records.
 fn end(rig: &mut Rig, model: &mut Model, producer: i64, committed: bool) {
     let bumps_epoch = producer == BUMPS_EPOCH;
     let marker = TransactionMarker {
@@ -332,7 +333,7 @@ fn end(rig: &mut Rig, model: &mut Model, producer: i64, committed: bool) {
     note(model, info, producer, Some(committed), Vec::new());
 }
 
-/// A producer that repeats its last batch gets its offsets, as long as the batch is in the log.
+/// A producer that retries its last batch gets the original offsets, as long as the batch is in the log.
 fn repeat(rig: &mut Rig, model: &mut Model, producer: i64) {
     if producer == BUMPS_EPOCH && model.open_batches(producer).next().is_none() {
         return;

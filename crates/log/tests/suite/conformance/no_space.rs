@@ -293,8 +293,8 @@ fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
     }
 }
 
-/// Removing files still works, including those of a compacted segment, which may be the only copy
-/// of its records.
+/// Renames fail but removals still work, so the log could wrongly remove a compacted segment that is the only copy of
+/// its records.
 #[test]
 fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
     for change in changes() {

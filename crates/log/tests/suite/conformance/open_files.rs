@@ -125,7 +125,7 @@ fn the_least_recently_used_file_is_closed_first() {
     many.logs[0].flush(NOW).unwrap();
     many.append(3).unwrap();
     assert_eq!([0, 1, 2, 3].map(|i| many.is_open(i)), [true, false, true, true]);
-    // Of the others, files that need no sync are closed before one that does.
+    // Among the other files, those that need no sync are closed first.
     many.append(4).unwrap();
     many.append(1).unwrap();
     assert_eq!([0, 1, 2, 3, 4].map(|i| many.is_open(i)), [false, true, false, true, true]);
@@ -363,8 +363,8 @@ fn handed_over(at: Offset) -> bytes::Bytes {
     leader.log.producers_below(at)
 }
 
-/// Fails at each file that is opened when an empty log restarts at the beginning of a batch that it
-/// starts in.
+/// An empty log whose start offset is inside a replicated batch is reset to that batch's base offset. Each attempt to
+/// open a file during the reset fails in turn.
 #[test]
 fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
     let mut met = 0;

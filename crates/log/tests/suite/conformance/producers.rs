@@ -347,8 +347,8 @@ fn a_truncation_restores_producers_of_a_log_recovered_empty() {
     assert_eq!(rejected(&mut rig, 5, 0, 4).error_code(), ErrorCode::OutOfOrderSequenceNumber);
 }
 
-/// The producers of deleted batches are handed over to a replica that starts after those batches,
-/// and stay there.
+/// The leader sends the producer state of deleted batches to a replica that starts after those batches, and the replica
+/// keeps that state.
 #[test]
 fn producers_of_deleted_records_are_handed_over() {
     let mut leader = Rig::new(LogConfig::default());

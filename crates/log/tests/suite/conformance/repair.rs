@@ -101,7 +101,7 @@ fn a_log_opens_with_a_truncated_or_missing_segment_and_never_reads_past_the_hole
             Some(length) => rig.file(&name(base_offset)).set_length(length).unwrap(),
             None => rig.fs.remove_file(&Path::new(DIRECTORY).join(name(base_offset))).unwrap(),
         }
-        // The second start finds the same.
+        // Opening the log a second time has the same result.
         for _ in 0..2 {
             let opened = open_for_repair(&mut rig, PreviousShutdown::Clean, END);
             assert_eq!(opened.is_err(), base_offset == 36, "a log without its end opens only as a last resort");

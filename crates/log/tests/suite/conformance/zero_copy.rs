@@ -153,7 +153,7 @@ fn truncation_and_new_appends_do_not_change_a_response() {
     }
 }
 
-/// Such a write would make the truncation fail on a full disk.
+/// Writing the removed batches would make the truncation fail on a full disk.
 #[test]
 fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
     let written_bytes = || {
@@ -234,7 +234,8 @@ fn evicted_batches_are_verified_whoever_reads_them_back() {
     ];
     for read_back in readers {
         let mut rig = Rig::with(&[]);
-        // The log does not notice a handle that is older than its watch, so this one can simulate a bad disk.
+        // The log does not notice a handle that was opened before its inotify watch, so this handle can simulate disk
+        // corruption.
         let disk = rig.open_segment();
         rig.append(&[200_000]);
         disk.write_all_at(b"corrupt", 100_000).expect("written");

@@ -112,8 +112,8 @@ impl Case<'_> {
         self.touches(".log")
     }
 
-    /// Whether a batch is in a changed file, at or after the change. A batch after a gap also
-    /// counts if the next one is changed, because only that one could confirm its offset.
+    /// Whether a batch is in a changed file, at or after the change. Also true for a batch after a gap if the next
+    /// batch is changed, because only the next batch could confirm the offset.
     fn is_harmed(&self, batch: &RecordBatch) -> bool {
         let batches = &self.world.truth.batches;
         let before = batches.range(..batch.base_offset()).next_back();
@@ -347,7 +347,7 @@ fn judge_responses(case: &Case<'_>, log: &Log) -> Result<(), String> {
     Ok(())
 }
 
-/// A producer that repeats its last batch gets its offsets.
+/// A producer that retries its last batch gets the original offsets.
 fn judge_producers(case: &Case<'_>, log: &mut Log) -> Result<(), String> {
     let truth = &case.world.truth;
     if log.producer_count() != truth.producers {

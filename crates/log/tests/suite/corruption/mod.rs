@@ -123,8 +123,8 @@ fn intact_directories_open_as_they_were() {
 fn earlier_failures_stay_fixed() {
     // Later batches were copied over earlier ones, and a read began after a gap that did not exist.
     let moved = Harm::SwapBlocks { path: "t-0/00000000000000000000.log".into(), one: 108, other: 583, length: 462 };
-    // An epoch begins too early, below the recovery point. What it covers cannot be read, and
-    // everything else is valid.
+    // An epoch begins too early, below the recovery point. The batches that the epoch wrongly covers cannot be read,
+    // and everything else is valid.
     let too_early = Harm::Flip { path: "t-0/leader-epoch-checkpoint".into(), bit: 130 };
     let (mut tried, worlds) = (0, World::all());
     for (prefix, harm) in [("kept, ", moved), ("compacted, Killed", too_early)] {
