@@ -36,8 +36,8 @@ impl<T, R> WatchedMutex<T, R> {
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let guard = self.content.lock();
-        // Activity is recorded while `content` is locked, so that the checkpoint that it triggers sees the
-        // complete change.
+        // Mark the replica as active while `content` is locked, so that the resulting checkpoint sees the complete
+        // change.
         self.mark_active();
         guard
     }

@@ -20,13 +20,12 @@ pub struct ReplicaConfig {
     /// How long after an acknowledged heartbeat this broker is certain that it still leads its partitions
     /// (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
-    /// How this broker authenticates at leaders, if their listeners need it.
+    /// How this broker authenticates to leaders, if their inter-broker listeners require authentication.
     pub inter_broker_security: Security,
     /// How long one step of a flush may take before the disk counts as stalled. The default is two broker sessions: a
     /// stalled disk is as bad as a broker that does not respond, but busy disks often pause for a moment.
     pub disk_stall_timeout: Duration,
-    /// Settings from the node's file. Its `log.*` keys apply to topics without settings of their
-    /// own.
+    /// The static settings from the node's properties file. The `log.*` keys are the defaults for topics.
     pub file: Arc<StaticSettings>,
     /// Configured log directories that could not be opened. A replica that may be in one of them is
     /// not created in another.
@@ -48,7 +47,8 @@ pub struct ReplicaConfig {
     /// Bytes of records that each leader may send to this follower before the follower has
     /// processed them. This is the minimum for each stream.
     pub credit_bytes: u32,
-    /// Further credit for streams with a high throughput or a long round trip, over all streams.
+    /// Flow control credit beyond `credit_bytes`, for streams with a high throughput or a long round trip. All streams
+    /// share this budget.
     pub extra_credit_bytes: usize,
     /// The maximum unacknowledged bytes that this leader sends to a follower that is catching up
     /// (`replica.fetch.max.bytes`).
@@ -63,7 +63,8 @@ pub struct ReplicaConfig {
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
-    /// Whether `fetchers` is a default, which is lowered in a large cluster.
+    /// Whether `fetchers` is the default rather than a configured value. Only the default is lowered in a large
+    /// cluster.
     pub scales_fetchers: bool,
     /// Threads that write to the segments of one log directory, including its flush thread (`num.io.threads`).
     pub io_threads: usize,
@@ -95,7 +96,7 @@ pub struct RemoteConfig {
     pub task_interval: Duration,
     /// How often the records of all topics are copied (`backup.interval.ms`).
     pub backup_interval: Option<Duration>,
-    /// How long objects outlive their last use (`remote.delete.delay.ms`).
+    /// How long an object is kept after it is no longer needed (`remote.delete.delay.ms`).
     pub delete_delay: Duration,
     /// The maximum number of concurrent uploads (`remote.log.manager.copier.thread.pool.size`).
     pub uploads: usize,
@@ -163,7 +164,7 @@ impl ReplicaConfig {
     }
 }
 
-/// The timeouts of replication streams, which follow `broker.session.timeout.ms`.
+/// The timeouts of replication streams, derived from `broker.session.timeout.ms`.
 #[derive(Debug, Clone, Copy)]
 pub struct StreamTimeouts {
     /// How long a leader may take to accept a stream.

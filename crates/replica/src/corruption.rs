@@ -14,8 +14,8 @@ use tokio::sync::Notify;
 
 const MIN_RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const MAX_RETRY_BACKOFF: Duration = Duration::from_secs(10);
-/// The maximum backoff if a repair needs an operator. It is long, because each attempt makes the other replicas read
-/// their corrupt segments again.
+/// The maximum backoff between attempts at a repair that needs an operator's action. The backoff is long, because each
+/// attempt makes the other replicas read their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The most ranges that a message lists.

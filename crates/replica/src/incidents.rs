@@ -1,7 +1,7 @@
 //! Aggregated log messages about replica events, which operators see at the default log level.
 //!
-//! One cause often hits thousands of partitions within a moment. They are counted, and logged in one
-//! line when no more follow.
+//! One cause often affects thousands of partitions within a moment. The affected partitions are counted, and logged in
+//! one line once the incident stops recurring.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -151,7 +151,7 @@ const BELOW_MIN_ISR: &str = "; fewer than min.insync.replicas are left, so acks=
 /// The cause of [`Incident::LeftIsr`] in a controlled shutdown. It is logged at INFO level, unless the ISR falls
 /// below `min.insync.replicas`.
 pub(crate) const STOPS: &str = "it is stopping";
-/// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
+/// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata shows a more specific cause.
 pub(crate) const TAKEN_OUT: &str = "the controller removed it; the active controller's log says why";
 
 struct IncidentCount {

@@ -55,8 +55,9 @@ impl MeteredBucket {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and object storage is down. Otherwise
-    /// thousands of partitions would time out one after the other, which would delay their retention.
+    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and object storage is down. Without
+    /// this early failure, thousands of partitions would time out one after the other, which would delay their
+    /// retention.
     pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
         if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
             return Ok(permit);

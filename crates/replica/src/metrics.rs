@@ -138,7 +138,7 @@ impl ReplicaMetrics {
         self.topics.lock().entry(name.clone()).or_default().clone()
     }
 
-    /// Removes the counters of a topic, unless the image has one of this name.
+    /// Removes the counters of a topic, unless the image still has a topic with this name.
     pub(crate) fn forget_if_deleted(&self, name: &str, image: &MetadataImage) {
         if image.topic_by_name(name).is_none() {
             self.topics.lock().remove(name);

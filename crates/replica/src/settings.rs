@@ -23,7 +23,7 @@ pub(crate) struct TopicSettings {
     pub fetch_settings: FetchSettings,
     /// The topic's tiering policy. The copier fills in the broker-level fields.
     pub tiering: Policy,
-    /// Whether clients may delete the topic's records. Not allowed if the topic is only compacted.
+    /// Whether clients may delete the topic's records. False if `cleanup.policy` is only `compact`.
     pub deletes_records: bool,
     /// The topic's `leader.replication.throttled.replicas`. The list is shared, because it may be
     /// long and many partitions use it.
@@ -171,8 +171,7 @@ fn log_config(settings: &TopicConfig) -> LogConfig {
     let (retention_ms, retention_bytes) = local_retention(settings);
     LogConfig {
         segment_bytes: settings.segment_bytes.max(1) as u64,
-        // Records in the newest segment cannot be compacted, so it must not get older than the
-        // compaction lag.
+        // The active segment cannot be compacted, so it has to be rolled within `max.compaction.lag.ms`.
         segment_ms: match settings.cleanup_policy.compact {
             true => settings.segment_ms.min(settings.max_compaction_lag_ms),
             false => settings.segment_ms,
@@ -340,7 +339,7 @@ mod tests {
             (log.compact, log.retention_ms, log.retention_bytes, log.segment_ms, settings.deletes_records)
         };
         assert_eq!(of("delete"), (false, 11, 12, 14, true));
-        // The newest segment is not compacted, so it must not get older than the compaction lag.
+        // The active segment is not compacted, so it has to be rolled within `max.compaction.lag.ms`.
         assert_eq!(of("compact"), (true, -1, -1, 13, false));
         assert_eq!(of("compact,delete"), (true, 11, 12, 13, true));
         assert_eq!(of(""), (false, -1, -1, 14, true));

@@ -1,8 +1,8 @@
 //! The replicas of a broker without threads, tasks, sockets or clocks of their own, for
 //! simulations.
 //!
-//! All other code is what ships: appends, idempotence, waiting for commits, group commit, ISR
-//! proposals, role changes, truncation, applying metadata, starting and stopping. The owner of a
+//! A simulation runs the production code for everything else: appends, idempotence, waiting for commits, group commit,
+//! ISR proposals, role changes, truncation, applying metadata, starting and stopping. The owner of a
 //! [`SteppedReplicas`] takes the steps that the drivers would take, one at a time and in any order:
 //!
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
@@ -311,8 +311,8 @@ impl SteppedReplicas {
         self.manager.core().isr_queue.take().map(IsrRequest)
     }
 
-    /// The copiers and the loads from object storage that are due. They need no runtime, and wait only for
-    /// object storage, for each other and for metadata.
+    /// Returns a future for each copier and each object storage download that is due. The futures need no runtime, and
+    /// wait only for object storage, for each other and for metadata.
     pub fn bucket_work(&self) -> Vec<BoxFuture<'static, ()>> {
         let core = self.manager.core();
         core.remote.as_ref().map(|remote| remote.take_work(core)).unwrap_or_default()

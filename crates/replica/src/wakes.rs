@@ -1,8 +1,8 @@
 //! Collects the wake-ups of other threads during work on many partitions.
 //!
-//! A thread that is woken for the first partition of a request finds only that one, and has to be
-//! woken again for the next. That costs more than the work itself. Woken at the end, it does one
-//! flush, sends one message, or sends one response for all of them.
+//! If a thread is woken after the first partition of a request, it finds work only for that partition, and has to be
+//! woken again for the next. These wake-ups cost more than the work itself. If the thread is woken once at the end, one
+//! flush, message or response covers all partitions.
 
 use std::cell::RefCell;
 use std::marker::PhantomData;

@@ -12,7 +12,7 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 
-/// The first level of `raftsman.metadata.version` whose releases all read the change logs of checkpoint files.
+/// From this level of `raftsman.metadata.version` on, every release can read the change logs of checkpoint files.
 const CHANGE_LOG_LEVEL: i16 = 4;
 
 type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
@@ -33,7 +33,7 @@ pub(crate) fn consolidate_checkpoints(inner: &Replicas, directory: &Arc<Director
     run_step(inner, directory, &[], |_, directory, _| directory.files.consolidate_checkpoints());
 }
 
-/// Leaves complete checkpoint files at shutdown, which Kafka and earlier releases can read.
+/// Writes complete checkpoint files without change logs at shutdown, so that Kafka and earlier releases can read them.
 pub(crate) fn write_last_checkpoint(inner: &Replicas, directory: &Arc<Directory>) {
     run_step(inner, directory, &[], |inner, directory, _| write_offsets(inner, directory, &[], true));
     consolidate_checkpoints(inner, directory);
@@ -120,7 +120,8 @@ fn write_log_starts(
     Ok(())
 }
 
-/// While a downgrade is possible, log start offsets must be in the checkpoint file, or deleted records could return.
+/// Merges the log start offsets from the change log into the checkpoint file while a downgrade is possible. An earlier
+/// release does not read the change log, so deleted records could reappear.
 fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), DirectoryError> {
     if inner.core.image().feature_level(RAFTSMAN_METADATA_VERSION) >= CHANGE_LOG_LEVEL {
         return Ok(());
@@ -128,7 +129,8 @@ fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), Di
     directory.files.merge_log_start_changes()
 }
 
-/// If a replica was removed during its checkpoint, the files may list it again. A full checkpoint drops the entry.
+/// Schedules a full checkpoint if the replica was removed while it was being checkpointed. The files may list the
+/// replica again, and a full checkpoint drops that entry.
 fn detect_removal(directory: &Arc<Directory>, replica: &Partition) {
     if !replica.is_online_in(directory) {
         directory.needs_full_checkpoint.store(true, Ordering::Release);

@@ -103,7 +103,7 @@ impl Cleaner {
         self.state.lock().queue.end(run.partition().at, outcome)
     }
 
-    /// Returns a compaction of the next due log that no other thread is compacting.
+    /// Reserves the next log that is due and not being compacted by another thread, and returns its compaction run.
     pub fn choose(&self, inner: &Replicas) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
             let replicas = inner.replicas();

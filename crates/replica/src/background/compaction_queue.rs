@@ -41,8 +41,8 @@ impl CompactionQueue {
                 self.failed.remove(&at);
                 true
             }
-            // Usually the disk is full. The log is tried again later, but others may need less
-            // space, or free some.
+            // Usually the disk is full. This log is retried later. After its first failure the cleaner continues
+            // immediately, because other logs may need less space, or free some.
             Err(CompactionError::Storage(_) | CompactionError::Corrupt { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }

@@ -1,4 +1,4 @@
-//! Periodic work. One thread does it, which sleeps while nothing is due.
+//! The housekeeping thread, which does the periodic work and sleeps while nothing is due.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -29,8 +29,8 @@ pub(crate) struct Housekeeping {
     copy_at: Option<MonotonicTime>,
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
-    /// The time of the last controller contact whose loss was logged, so that each loss is logged once. Initially the
-    /// startup time.
+    /// The value of `Contact::last_response` when a loss of controller contact was last logged, so that each loss is
+    /// logged once. Initially the startup time.
     reported_response: MonotonicTime,
 }
 
@@ -94,7 +94,7 @@ impl Housekeeping {
                 directory.check_space();
             }
             let active = Partition::take_active(core);
-            // A copy is flushed by its move.
+            // Future replicas are skipped, because their moves between log directories flush them.
             let is_current =
                 |it: &&Arc<Partition>| inner.partitions.read().get(&it.at).is_some_and(|own| Arc::ptr_eq(own, it));
             active.iter().filter(is_current).for_each(|replica| replica.flush_or_release());

@@ -37,8 +37,8 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
-        // Journalled partitions that are not in the map have been deleted, or are being closed while
-        // `journal_pin` keeps the journal from being released.
+        // A journalled partition that is not in `replicas` can be skipped. Either it was deleted, or it is being
+        // closed, and `journal_pin` keeps the journal from being released until then.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }

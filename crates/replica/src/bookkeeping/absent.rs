@@ -21,7 +21,8 @@ pub(crate) struct CorruptReplica {
     pub is_intact: bool,
 }
 
-/// The recovery points of opened replicas that were found at startup in the checkpoints of other log directories.
+/// The recovery points that a log directory's checkpoint had at startup for replicas that were opened in another
+/// directory.
 pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
@@ -32,8 +33,8 @@ pub(crate) struct AbsentReplicas {
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
     pub incomplete: BTreeSet<TopicPartition>,
-    /// Replicas that existed before this broker started, and whose directory the metadata does not
-    /// name.
+    /// Replicas that were missing at startup while a log directory was offline, and for which the metadata names no
+    /// directory. They are assumed to be in the offline directory.
     pub directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,
     /// Replicas that are not created because they may be in a failed directory.
     pub in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
@@ -56,8 +57,8 @@ pub struct MissingReplicas {
     pub unconfirmed: BTreeSet<TopicIdPartition>,
 }
 
-/// Whether the metadata assumes that this broker has an undeleted partition's records, either from before the deletion
-/// or copied since. That is not assumed after an unclean election.
+/// Whether the partition was deleted and then undeleted, and the metadata assumes that this broker has its records
+/// (kept from before the deletion, or replicated since). False during the recovery from an unclean election.
 pub(crate) fn relies_on_old_files(
     image: &MetadataImage,
     at: TopicIdPartition,

@@ -32,8 +32,8 @@ impl AwaitedReplicas {
         self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Returns the number of awaited replicas, excluding those that `is_hopeless` says cannot catch up. Once
-    /// zero, it stays zero.
+    /// Returns the number of awaited replicas, excluding those that `is_hopeless` says cannot catch up. Once the count
+    /// is zero, it stays zero.
     pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
         let mut awaited = self.0.lock();
         let awaited = awaited.as_mut()?;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_metadata::LogReport;
 use raftsman_types::TopicIdPartition;
 
-/// The most reports in one heartbeat. They take at most about 300 KB.
+/// The maximum number of log reports in one heartbeat. That many reports take at most about 300 KB.
 const MAX_REPORTS: usize = 2000;
 
 #[derive(Default)]

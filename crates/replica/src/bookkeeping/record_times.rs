@@ -28,8 +28,9 @@ impl RecordTimes {
         Some(found.time_ms)
     }
 
-    /// Estimates the time at a position with `unread` records from the closest earlier record whose time is known. That
-    /// record must be within a tenth of `unread`, so that a consumer that has caught up does not keep its old lag.
+    /// Estimates the record timestamp at a consumer's position by using the closest earlier cached timestamp. `unread`
+    /// is the consumer's lag in records. The cached record must be at most `unread / 10` offsets earlier, so that a
+    /// consumer that has caught up does not keep its old lag.
     pub fn estimate(&self, (at, offset): Position, unread: i64) -> Option<i64> {
         let earliest = offset.saturating_sub(unread.max(0) / 10);
         self.0.lock().range((at, earliest)..=(at, offset)).next_back().map(|(_, known)| known.time_ms)

@@ -31,10 +31,10 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 /// What a consumer has not read yet in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConsumerLag {
-    /// The number of committed offsets from the consumer's position on.
+    /// The number of offsets between the consumer's position and the high watermark.
     pub records: i64,
-    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp, or if its
-    /// time has to be read from the disk first: ask again then.
+    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp, or if the
+    /// timestamp has to be read from disk first. In the second case a later request returns the age.
     pub age: Option<Duration>,
 }
 

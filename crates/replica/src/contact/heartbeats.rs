@@ -11,10 +11,10 @@ use tokio::sync::Notify;
 pub struct HeartbeatOutcome {
     /// Whether the controller has fenced this broker.
     pub fenced: bool,
-    /// The version of the metadata that the controller has committed; 0 if it does not say.
+    /// The version of the metadata that the controller has committed; 0 if the response omits it.
     pub metadata_version: u64,
-    /// The controller's own `unclean.leader.election.enable`, for topics without that setting in
-    /// the metadata; `None` if it does not say.
+    /// The controller's own `unclean.leader.election.enable`, for topics without that setting in the metadata; `None`
+    /// if the response omits it.
     pub unclean_leader_election: Option<bool>,
 }
 

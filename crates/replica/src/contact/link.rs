@@ -19,9 +19,9 @@ pub trait ControllerLink: Send + Sync + 'static {
     fn alter_partition(&self, changes: Vec<IsrChange>)
     -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>>;
 
-    /// Asks the active controller to change the remote logs of partitions that this broker leads.
-    /// Returns an error code for each request, in order. The deadline is as for
-    /// [`alter_partition`](Self::alter_partition), and at most one call is under way at a time.
+    /// Asks the active controller to change the remote logs of partitions that this broker leads. Returns an error code
+    /// for each request, in order. The same deadline applies as for [`alter_partition`](Self::alter_partition), and at
+    /// most one call is under way at a time.
     ///
     /// The default suits brokers without object storage, which never ask.
     fn alter_remote_logs(

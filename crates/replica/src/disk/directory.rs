@@ -46,8 +46,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
-    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. It stops journal space
-    /// from being released, because the journal may have the only copy of their last records.
+    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. Journal space is not
+    /// released meanwhile, because the journal may have the only copy of those replicas' last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
     /// Whether a thread is checking that another disk works while this one hangs.
@@ -75,8 +75,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
 
 /// The interval between log lines about too many open files.
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// The lower bound of [`Directory::max_logs_per_flush`], however low the open file limit is. It spreads the cost of
-/// syncing the whole volume over enough logs.
+/// The lower bound of [`Directory::max_logs_per_flush`], however low the open file limit is. A flush may sync the whole
+/// volume, and this bound spreads that cost over enough logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
 
 impl<O: DirectoryOwner> Directory<O> {
@@ -121,8 +121,8 @@ impl<O: DirectoryOwner> Directory<O> {
         self.io_threads().is_some_and(|threads| self.disk.is_hung(now, threads.longest_wait()))
     }
 
-    /// Whether a write hangs on the disk, possibly while it holds a replica's lock. Always false once the directory
-    /// is offline, because that unblocks the writer.
+    /// Whether a write hangs on the disk, possibly while it holds a replica's lock. Always false once the directory is
+    /// offline, because going offline unblocks the writing thread.
     pub fn is_write_stuck(&self) -> bool {
         self.disk.is_write_stuck() && !self.is_offline()
     }
@@ -274,7 +274,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.set_aside(owner, replicas, UNKNOWN_TOPIC)
     }
 
-    /// Like [`set_strays_aside`](Self::set_strays_aside), and logs this reason.
+    /// Like [`set_strays_aside`](Self::set_strays_aside), but logs `reason` as the cause.
     pub fn set_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf], reason: &'static str) -> bool {
         let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(owner, error)) else {
             return false;

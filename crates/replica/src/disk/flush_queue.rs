@@ -20,8 +20,8 @@ pub(crate) enum FlushUrgency {
 /// The partitions of a log directory that have something to flush. The directory's flush thread drains the queue.
 pub(crate) struct FlushQueue<T> {
     state: Mutex<QueueState<T>>,
-    /// Whether anything in the queue is urgent. Changed only while the state is locked, and kept
-    /// outside so that partitions in the queue can check it without locking.
+    /// Whether anything in the queue is urgent. The flag is changed only while `state` is locked, but is atomic so that
+    /// `wake` can read it without the lock.
     urgent: AtomicBool,
     wake: Condvar,
 }

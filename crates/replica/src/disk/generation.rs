@@ -7,17 +7,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
-/// How much the generation rises when the broker registers. The step is large, so that a directory restored
-/// from a copy exceeds any generation that the original reached but never reported. The original is then
-/// detected as stale if it returns.
+/// How much the generation rises when the broker registers. The original of a restored directory may have reached
+/// generations that it never reported. The step is large enough for the restored directory to pass those, so the
+/// original is detected as stale if it returns.
 const REGISTRATION_STEP: u64 = 1_000_000;
 
 pub(crate) struct Generation {
     /// The value on disk. Only this value is reported.
     stored: AtomicU64,
-    /// The value to store next. Locked during the write. It is `None` until the broker has registered,
-    /// because a stale directory must not reach the generation that the controllers remember merely through
-    /// restarts.
+    /// The value to store next, or `None` until the broker has registered. Otherwise restarts alone could raise a stale
+    /// directory to the generation that the controllers have recorded. The mutex is held during the write.
     next: Mutex<Option<u64>>,
 }
 

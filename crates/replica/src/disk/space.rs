@@ -7,8 +7,8 @@ use raftsman_log::fs::FileSystem;
 const RESERVE_PART: u64 = 20;
 /// The most bytes to write before the next free space check, even on an empty disk: other programs may fill it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
-/// Sets the margin at which deleted replicas are removed early to free disk space: when less than 1/100 of the volume
-/// is free beyond the reserve. That amount is capped at `CHECK_EVERY_BYTES`, but is at least a tenth of the reserve.
+/// Deleted replicas are removed early when the free space beyond the reserve falls below a margin. The margin is 1/100
+/// of the volume, capped at `CHECK_EVERY_BYTES`, but is at least a tenth of the reserve.
 const MARGIN_PART: u64 = 100;
 
 /// The value of `free_bytes` before the first check. No volume is this large.
@@ -26,8 +26,8 @@ pub(crate) enum SpaceLevel {
     Sufficient = 2,
 }
 
-/// Keeps a part of a volume free for metadata, group offsets and followers that catch up, and for
-/// compaction, which needs some space before it frees more.
+/// Reserves a part of a volume for metadata, group offsets, followers that are catching up, and compaction (which needs
+/// some space before it frees more).
 ///
 /// The volume is checked before enough has been written to reach the reserve, and before every
 /// write once the reserve is in use. Writes are therefore accepted again as soon as there is space.
@@ -167,7 +167,7 @@ mod tests {
             write(1)
         };
         assert_eq!(at(10), SpaceLevel::Sufficient);
-        // The first check allowed some more writes. These use them up.
+        // Use up the bytes that may be written without another disk space check.
         write(60_000);
         assert_eq!(at(96_000), SpaceLevel::Sufficient);
         write(60_000);

@@ -30,7 +30,7 @@ pub(crate) struct DiskWatch {
 
 #[derive(Debug, Default)]
 struct WatchState {
-    /// Since when a flush has been waiting for the disk, if one is.
+    /// When the current step of a flush began, or `None` if no flush is in progress.
     waits_since: Option<MonotonicTime>,
     /// When the oldest blocked write began, while there is one.
     stuck_since: Option<MonotonicTime>,

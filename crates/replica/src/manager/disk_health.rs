@@ -26,9 +26,9 @@ impl ReplicaManager {
         online.filter_map(|directory| directory.disk.take_longest_flush()).max()
     }
 
-    /// Whether the controller may compare this broker's latency with other brokers' to detect a slow broker.
-    /// This is false while the broker catches up after startup: its flushes are slow then, and a demotion
-    /// would keep it from becoming ready.
+    /// Whether the controller may compare this broker's latency with that of other brokers, to detect a slow broker.
+    /// Returns false while the broker catches up after startup: its flushes are slow then, and a demotion would keep it
+    /// from becoming ready.
     pub fn is_comparable(&self) -> bool {
         let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
         self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))

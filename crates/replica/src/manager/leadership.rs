@@ -11,9 +11,9 @@ use crate::partition::Partition;
 use crate::partition::core::Core;
 
 impl ReplicaManager {
-    /// Records the controller's response to a heartbeat that was sent at `sent`, which confirms this broker's
-    /// leaderships for one session timeout from then. Returns false, and confirms nothing, if the broker was fenced
-    /// and its metadata does not show that yet.
+    /// Records the controller's response to a heartbeat that was sent at `sent`. The response confirms this broker's
+    /// leaderships until one session timeout after `sent`. Returns false, and confirms nothing, if the broker was
+    /// fenced and its metadata does not show that yet.
     pub fn on_controller_response(&self, sent: Instant, response: &HeartbeatOutcome) -> bool {
         let core = &self.inner.core;
         core.on_controller_response(core.now() - sent.elapsed(), response)
@@ -30,15 +30,15 @@ impl ReplicaManager {
         self.core().contact.wait_until(|| self.is_in_contact() == in_contact).await;
     }
 
-    /// Records that the controllers no longer know this broker's registration, so other brokers may
-    /// lead its partitions. This lasts until it has registered again.
+    /// Records that the controllers no longer know this broker's registration, so other brokers may lead its
+    /// partitions. The broker stays deposed until it has registered again.
     pub fn on_deposed(&self) {
         self.inner.core.contact.depose();
     }
 
     /// Whether the metadata names this broker as the partition's leader, but the broker must not serve the partition.
-    /// The leader was already replaced, or has lost contact with the controllers and with followers that could have
-    /// replaced it.
+    /// Either another broker has become leader, or this broker has lost contact with both the controllers and the
+    /// followers that could have been elected.
     pub fn has_lost_leadership(&self, at: TopicIdPartition) -> bool {
         let core = self.core();
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
@@ -79,10 +79,9 @@ impl ReplicaManager {
         core.contact.on_probe_response();
     }
 
-    /// Asks the followers to confirm that this broker still leads the partition. Returns the pending
-    /// confirmation, or `None` if there is nothing to wait for. Wait for it before a read that must not
-    /// return stale state: while no controller responds, the leader may have been replaced within the last
-    /// session.
+    /// Asks the followers to confirm that this broker still leads the partition. Returns the pending confirmation, or
+    /// `None` if there is nothing to wait for. Await the confirmation before a read that must not return stale state:
+    /// while no controller responds, the leader may have been replaced within the last session.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
         let core = self.core();
         if core.contact.is_live(core.now()) {

@@ -130,13 +130,14 @@ pub(crate) struct PublishState {
 }
 
 impl ReplicaManager {
-    /// Replicas that are corrupt below the flushed offset. This broker must not claim them when it registers.
+    /// Returns the replicas that are corrupt below the flushed offset. This broker must not claim to have their records
+    /// when it registers.
     pub fn corrupt(&self) -> Vec<TopicIdPartition> {
         self.inner.corrupt.lock().keys().copied().collect()
     }
 
-    /// Returns how many replicas have not been in sync since this broker started; `None` until it knows its
-    /// replicas. Those on a failed or full disk do not count, because waiting does not help them.
+    /// Returns how many replicas have not been in sync since this broker started; `None` until it knows its replicas.
+    /// Replicas on a failed or full disk are excluded, because they cannot catch up.
     pub fn catching_up(&self) -> Option<usize> {
         self.inner.awaited.count(|at| match self.inner.partitions.read().get(at) {
             Some(replica) => replica.directory().is_offline() || replica.directory().is_full(),
@@ -197,8 +198,8 @@ impl ReplicaManager {
         Ok(Appender::new(self.replica(at)?))
     }
 
-    /// Completes when the record at `last_offset`, appended in `leader_epoch`, is committed, or
-    /// when this broker can no longer tell.
+    /// Completes when the record at `last_offset`, appended in `leader_epoch`, is committed, or when this broker can no
+    /// longer tell whether the record will be committed.
     ///
     /// # Errors
     /// After `NotLeaderOrFollower`, `NotEnoughReplicasAfterAppend` and `TimedOut` the record may
@@ -223,9 +224,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the records below an offset on this broker, or below the high watermark if the
-    /// offset is -1 (KIP-107). The followers delete them when they learn of it:
-    /// [`await_deletion`](ReplicaManager::await_deletion) waits for that.
+    /// Deletes the records below an offset on this broker, or below the high watermark if the offset is -1 (KIP-107).
+    /// The followers delete the records when they receive the new log start offset. Use
+    /// [`await_deletion`](ReplicaManager::await_deletion) to wait for the followers.
     ///
     /// # Errors
     /// Nothing was deleted after an error, except that the outcome is unknown after `DeleteRecordsError::Storage`.
@@ -233,8 +234,8 @@ impl ReplicaManager {
         self.replica(at)?.delete_records(offset)
     }
 
-    /// Completes with the low watermark when no live replica has the deleted records any more, and
-    /// none would have them again after a crash.
+    /// Completes with the low watermark once every live replica has deleted the records durably, so that a crash cannot
+    /// restore them.
     ///
     /// # Errors
     /// After `NotLeaderOrFollower`, `Storage` and `TimedOut` some replicas may have deleted the
@@ -376,7 +377,7 @@ impl ReplicaManager {
 }
 
 impl Replicas {
-    /// Returns the stream to a partition's leader, which is opened if there is none.
+    /// Returns the replication stream to a partition's leader. Creates the stream if it does not exist yet.
     pub fn stream(&self, leader: BrokerId, at: TopicIdPartition) -> Arc<FetchStream> {
         let index = stream_of(at, stream_count(&self.core.image(), &self.core.config));
         let mut streams = self.streams.lock();

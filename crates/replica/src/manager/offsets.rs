@@ -135,8 +135,8 @@ impl ReplicaManager {
         partition.offset_for_leader_epoch(current_leader_epoch, epoch)
     }
 
-    /// Like [`offset_for_leader_epoch`](ReplicaManager::offset_for_leader_epoch), also for epochs that only object
-    /// storage has.
+    /// Like [`offset_for_leader_epoch`](ReplicaManager::offset_for_leader_epoch), but also finds epochs whose records
+    /// are only in object storage.
     ///
     /// # Errors
     /// Fails if this broker cannot serve the lookup, and with `FetchError::Bucket` if the deadline passes.

@@ -36,9 +36,9 @@ impl ReplicaManager {
         self.replica(at)?.append_marker(marker, Some(leader_epoch))
     }
 
-    /// Appends a marker that ends a producer's transaction in a partition, and completes when it is
-    /// committed. The marker is appended by the call itself: call it for all partitions before
-    /// waiting, and they share a flush.
+    /// Appends a marker that ends a producer's transaction in a partition, and completes when it is committed. The
+    /// marker is appended before the future is polled. Call this method for all partitions before awaiting any of the
+    /// futures, so that the markers share a flush.
     ///
     /// # Errors
     /// After `NotLeaderOrFollower`, `NotEnoughReplicasAfterAppend` and `TimedOut` the marker may still be

@@ -23,8 +23,8 @@ const MAX_DIGESTS: i64 = 64;
 pub struct VerifyStep {
     pub at: TopicIdPartition,
     pub next_offset: Offset,
-    /// The offset range to compare between replicas. Batches that end in it are added to the digests, and the
-    /// scrub continues at least to its end.
+    /// The offset range to compare between replicas. A batch is added to the digests if its last offset is in this
+    /// range. The scrub continues at least to the end of the range.
     pub compared: Range<Offset>,
     pub offsets_per_digest: i64,
 }
@@ -94,7 +94,7 @@ impl ReplicaManager {
         ScrubStatus { interval, directories: directories.collect(), read_bytes, rebuilt_files }
     }
 
-    /// Like [`repair_status`](Self::repair_status), with the files that a scrub could not read.
+    /// Like [`repair_status`](Self::repair_status), but also lists the files that a scrub could not read.
     pub fn integrity_status(&self) -> RepairStatus {
         let mut status = self.repair_status();
         let failures = self.inner.core.scrubber.failures.lock().clone();
@@ -242,7 +242,8 @@ impl Verified {
 
     fn add(&mut self, header: &BatchHeader, expected: &mut Offset, step: &VerifyStep) {
         self.read_bytes += header.size_in_bytes() as u64;
-        // An earlier step has read this batch, in a segment that compaction has merged since.
+        // Skip a batch that an earlier step has already read. It is visited again if compaction has merged its segment
+        // with a later one.
         if header.last_offset() < self.next_offset {
             return;
         }

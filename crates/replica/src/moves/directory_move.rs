@@ -160,8 +160,8 @@ impl DirectoryMove {
         self.copy.flush_copy()
     }
 
-    /// Once the copy is complete, tells the controller the replica's new directory. Until the
-    /// metadata shows it, the copy keeps following the replica.
+    /// Once the copy is complete, tells the controller the replica's new directory. Until the metadata has the new
+    /// directory, the copy keeps following the replica.
     fn maybe_begin_takeover(
         &mut self,
         moves: &Moves,
@@ -215,8 +215,8 @@ impl DirectoryMove {
         }
     }
 
-    /// Syncs the new log's directory name, and then deletes the old log. Returns false if the
-    /// caller has to retry.
+    /// Makes the rename of the copy's directory durable, and then deletes the old log. Returns false if the caller has
+    /// to retry.
     fn finish(&self, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
         let to = self.replica.directory();
         match to.files.sync_names() {

@@ -36,7 +36,7 @@ struct MovesState {
     copies: Vec<Arc<Partition>>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,
-    /// The new log directory that was reported to the controller for each replica whose move is almost complete.
+    /// The target log directory of each move that is almost complete, as reported to the controller.
     announced: BTreeMap<TopicIdPartition, DirectoryId>,
     /// The directories chosen for replicas that are not on this broker yet.
     chosen: BTreeMap<TopicPartition, DirectoryId>,

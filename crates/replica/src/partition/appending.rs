@@ -17,7 +17,7 @@ use crate::{Acks, AppendError, AppendOrigin, Appended};
 type Leadership = (LeaderEpoch, Certainty);
 
 impl Partition {
-    /// Appends a coordinator's batch, or a client's that has been validated.
+    /// Appends a coordinator's batch, or a validated batch from a client.
     pub(super) fn append(
         self: &Arc<Self>,
         records: Bytes,
@@ -38,8 +38,8 @@ impl Partition {
         })
     }
 
-    /// Appends the marker that ends a producer's transaction. A coordinator on this broker passes
-    /// the leader epoch that its state is based on as `known`; the append fails in any other epoch.
+    /// Appends the marker that ends a producer's transaction. A coordinator on this broker sets `known` to the leader
+    /// epoch in which it loaded its state. The append then fails in any other epoch.
     pub fn append_marker(
         self: &Arc<Self>,
         marker: &TransactionMarker,

@@ -1,8 +1,8 @@
 //! Handles logs whose leader epochs conflict with the metadata, for example after a metadata backup was restored.
 //!
-//! A replica whose log is ahead of the metadata asks the controller to raise the leader epoch. That
-//! does not help a replica that was away while its epochs were handed out a second time, so a
-//! leader also compares the last batch of every follower with its own.
+//! A replica whose log is ahead of the metadata asks the controller to raise the leader epoch. But a replica may have
+//! been offline while the controller assigned its leader epochs a second time. To detect that case, a leader also
+//! compares every follower's last batch with the batch at the same offset in its own log.
 
 use std::sync::Arc;
 
@@ -16,8 +16,8 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::MAX_COLD_READS;
 use crate::incidents::Incident;
 
-/// How far the metadata's leader epoch may be behind the log's for the controller to be asked to raise it. A larger
-/// gap suggests a corrupt log, and the controller would have to write one record per epoch.
+/// The controller is asked to raise a leader epoch only if the metadata is at most this many epochs behind the log. A
+/// larger gap suggests a corrupt log, and the controller would have to write one record per epoch.
 const MAX_EPOCHS_BEHIND: i32 = 100_000;
 
 /// The capacity of `KnownBatches`. Several followers may each need a different batch at the same time.

@@ -142,8 +142,8 @@ impl Core {
     }
 
     /// Records the controller's response to a heartbeat that was sent at `sent`. Returns whether the response counts as
-    /// contact. It does not if the controller has fenced this broker and the metadata here does not show that yet:
-    /// other brokers may already lead this broker's partitions.
+    /// controller contact. The result is false if the controller has fenced this broker and the local metadata does not
+    /// show that yet, because other brokers may already lead this broker's partitions.
     pub fn on_controller_response(&self, sent: MonotonicTime, response: &HeartbeatOutcome) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());
@@ -176,7 +176,8 @@ impl Core {
         }
     }
 
-    /// Logs a broken stream. That is expected if one of the two brokers is stopping or fenced.
+    /// Logs a broken replication stream. Only debug level is used if either broker is stopping or fenced, because the
+    /// loss is then expected.
     pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
         let image = self.image();
         let now = self.now();
@@ -275,7 +276,7 @@ pub(crate) struct HousekeepingWork {
     pub streams: Vec<Arc<FetchStream>>,
     /// Replicas whose new log start offsets have to be checkpointed.
     pub log_starts: Vec<Arc<Partition>>,
-    /// Replicas whose offsets all have to be checkpointed ahead of the interval.
+    /// Replicas that need a checkpoint of all their offsets before the next checkpoint interval.
     pub early_checkpoints: Vec<Arc<Partition>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,

@@ -219,8 +219,8 @@ impl Partition {
         }
     }
 
-    /// Updates the log start offset that would survive a crash. Called after the checkpoint file was written,
-    /// or after the removal of the marker file that overrides the checkpoint was synced.
+    /// Updates the log start offset that would survive a crash. Called after the checkpoint file was written, or after
+    /// the removal of the `recovery-point-cap` file was synced. That file overrides the checkpoint while it exists.
     pub(super) fn update_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) {
         let start = state.checkpointed_start;
         if state.durable_log_start != start && state.log.accepts_checkpointed_start(start) {

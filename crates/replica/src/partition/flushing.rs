@@ -97,8 +97,8 @@ impl Partition {
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
-            // The log has just removed the marker file that overrode the checkpoint. Until the removal is
-            // synced, a power failure would restore the file. (A future replica is flushed by its move.)
+            // The log has just removed its `recovery-point-cap` file, which overrode the checkpoint. Until the removal
+            // is synced, a power failure would restore the file. (A future replica is flushed by its move.)
             self.queue_flush();
         }
         state.checkpointed_start = start;
@@ -118,7 +118,8 @@ impl Partition {
         }
         match (state.availability == Availability::Online, &state.role) {
             (false, _) => None,
-            // A future replica has no role and bypasses the journal, because journal rotation would not find it.
+            // A future replica has no role and bypasses the journal, because a journal rotation looks up only current
+            // replicas.
             (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
             (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
         }
@@ -227,7 +228,7 @@ impl Partition {
         let writes_early = writers > 0 && state.log.request_early_write();
         drop(state);
         if writes_early && !self.write_queued.swap(true, Ordering::AcqRel) {
-            // A log keeps its writer, because writes to one file cannot run in parallel.
+            // A log always uses the same writer thread, because writes to one file cannot run in parallel.
             let partition = Arc::clone(self);
             self.directory().writers.queue(stream_of(self.at, writers), Box::new(move || partition.write_early()));
         }

@@ -150,8 +150,8 @@ impl Partition {
         waits
     }
 
-    /// Steps the follower's state machine and carries out its effects, some of which cause further steps.
-    /// `payload` came with the event: records, or the producer states of a rejection.
+    /// Steps the follower's state machine and carries out its effects, some of which cause further steps. `payload`
+    /// holds the bytes that came with the event: records, or the producer states of a rejection.
     // tidy: long because one match handles every effect of the state machine
     pub(super) fn step_follower(
         self: &Arc<Self>,

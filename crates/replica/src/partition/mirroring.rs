@@ -184,7 +184,8 @@ impl Partition {
     }
 
     /// Truncates a follower's log. If a mirror topic's rewind removes committed records, this may empty the log (see
-    /// `truncate_committed`). Each replica decides that itself, because each one compacts independently.
+    /// `truncate_committed`). Each replica decides for itself whether to empty its log, because replicas compact
+    /// independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {

@@ -90,7 +90,7 @@ struct ReplicaState {
     /// The newest leader epoch in the metadata.
     leader_epoch: LeaderEpoch,
     high_watermark: Offset,
-    /// The log end when the checkpoint files were last written.
+    /// The log end offset at the last call of `flush_or_release`, which uses it to detect an idle log.
     end_at_checkpoint: Offset,
     readers: ReadWaiters,
     /// DeleteRecords requests that wait for the low watermark to reach their offset.
@@ -133,7 +133,7 @@ enum Role {
 struct LeaderRole {
     machine: Leader,
     subscribers: Vec<(SubscriptionKey, Arc<SendStream>)>,
-    /// The log start that followers were sent, or are about to be.
+    /// The latest log start offset that was sent to the followers, or is queued to be sent.
     sent_log_start: Offset,
 }
 
@@ -156,8 +156,8 @@ impl Partition {
         settings: Arc<TopicSettings>,
     ) -> Arc<Partition> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
-        // The log start was just read from the disk. But a marker file in the log's directory may override
-        // the checkpoint file at the next startup.
+        // The log start was just read from the disk. But the log's `recovery-point-cap` file may override the
+        // checkpoint file at the next startup.
         let durable_log_start =
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);

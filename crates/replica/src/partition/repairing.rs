@@ -99,7 +99,7 @@ impl Partition {
         state.is_withdrawn
     }
 
-    /// Lets the replica follow again when the metadata is applied next.
+    /// Undoes [`withdraw`](Self::withdraw). The replica follows again the next time that its metadata is applied.
     pub fn end_withdrawal(&self) {
         self.state.lock().is_withdrawn = false;
     }

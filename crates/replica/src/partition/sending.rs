@@ -101,8 +101,8 @@ impl StreamedReplica for Partition {
                 drop(state);
                 self.on_read_error(&error);
                 if let Some(send_stream) = send_stream {
-                    // The follower subscribes again. If it asked for an offset below the log start,
-                    // it learns the log start then.
+                    // The follower subscribes again. If it asked for an offset below the log start offset, the
+                    // rejection tells it where the log starts.
                     send_stream.reject_with_producers(key.subscription, code, log_start_offset, producers, None);
                 }
                 Ok(None)

@@ -93,9 +93,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Quarantines a corrupt replica, or renames one that cannot be converted, so that it can be copied
-    /// again. Only done when the metadata no longer depends on it: another broker leads, and this one is in
-    /// neither the ISR nor the ELR. Returns whether the replica's path is free.
+    /// Quarantines a corrupt replica, or renames one that cannot be converted, so that it can be copied again. Does
+    /// nothing unless another broker leads and this broker is in neither the ISR nor the ELR, so that the metadata no
+    /// longer depends on the replica. Returns whether the replica's path is free.
     fn discard_corrupt(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
         let mut corrupt = self.inner.corrupt.lock();
@@ -116,9 +116,9 @@ impl ReplicaManager {
         is_gone
     }
 
-    /// Frees the path of a new replica if a directory of that name is left from another topic. Either that
-    /// topic was deleted while this broker was down, or the directory has a corrupt topic id. Returns whether
-    /// the path is free.
+    /// Frees the path of a new replica by renaming a leftover directory that has the same name but another topic id.
+    /// Either that directory's topic was deleted while this broker was down, or its topic id is corrupt. Returns
+    /// whether the path is free.
     pub(super) fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
         if !directory.files.file_system().exists(path).unwrap_or(true) {
             return true;
@@ -151,8 +151,8 @@ impl ReplicaManager {
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
     }
 
-    /// Returns the log directory that already has this partition's directory, found at startup without a topic id.
-    /// The replica is created there, because that directory may contain records.
+    /// If this partition's directory was found at startup without a topic id, returns the log directory that contains
+    /// it. The replica is created there, because the existing files may contain records.
     fn directory_of_incomplete(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
         let holds = |directory: &&Arc<Directory>| {
             let path = directory.files.partition_path(&name.topic, name.partition);

@@ -1,5 +1,5 @@
-//! Counts and logs the changes of ISRs in partitions that this broker leads, whether it or the
-//! controller decided them.
+//! Counts and logs the ISR changes of the partitions that this broker leads, including changes that the controller
+//! initiated.
 
 use raftsman_metadata::{BrokerState, MetadataDelta, MetadataImage};
 use raftsman_replication::FollowerTrouble;

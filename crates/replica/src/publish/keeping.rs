@@ -1,8 +1,8 @@
 //! Keeps the replicas of deleted topics, and opens them again when a topic is undeleted.
 //!
-//! The metadata names the brokers that hold all records of a deleted partition. A holder without
-//! the files reports that. If the topic is undeleted first, it does not create an empty replica
-//! while the metadata relies on it.
+//! The metadata names the brokers that hold all records of a deleted partition. If such a broker has lost the files, it
+//! reports the loss to the controller. If the topic is undeleted before that report, the broker does not create an
+//! empty replica while the metadata still relies on the lost one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -220,8 +220,8 @@ pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<Lead
     Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
 }
 
-/// Returns the partition's durability under the current settings. The durability stored in the partition's metadata can
-/// differ: it is the weakest that ever applied, and is used after restarts.
+/// Returns the partition's durability under the current settings. The partition's metadata can have a different value:
+/// it stores the weakest durability that ever applied, which is used after restarts.
 fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
     match image.durability_of(&topic.name, &state.replicas) {
         Durability::Written => raftsman_replication::Durability::Written,

@@ -72,8 +72,9 @@ impl ReplicaManager {
         Some(partition)
     }
 
-    /// Replaces a corrupt follower that has stopped replicating with an empty replica, if it has left the ISR.
-    /// Otherwise the follower resumes. Returns whether it was replaced. Blocks on disk I/O.
+    /// Ends a corrupt follower's withdrawal from replication. If the follower has left the ISR, an empty replica
+    /// replaces it. Otherwise the follower resumes replicating. Returns whether the follower was replaced. Blocks on
+    /// disk I/O.
     pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
         let publishing = self.inner.publishing.lock();
         let at = replica.at;

@@ -113,8 +113,8 @@ impl ReplicaManager {
         self.set_aside(strays, UNKNOWN_TOPIC)
     }
 
-    /// Replaces each follower whose leader has none of its records with an empty replica. The old
-    /// directory is renamed and kept.
+    /// Recreates local followers as empty replicas if they have no record in common with their leaders. The old
+    /// directories are renamed and kept.
     pub(crate) fn replace_diverged(&self) {
         let diverged = self.inner.core.housekeeping.take_diverged();
         if diverged.is_empty() {
@@ -129,7 +129,8 @@ impl ReplicaManager {
         self.apply_states(&diverged.iter().map(|replica| replica.at).collect(), &image);
     }
 
-    /// Whether the replica is still this broker's current one, is online and idle, and is not needed by the metadata.
+    /// Whether the replica can be replaced with an empty one. It must still be this broker's current replica, be online
+    /// and idle, and satisfy [`Partition::is_replaceable`].
     pub(super) fn is_ready_for_replacement(&self, replica: &Arc<Partition>) -> bool {
         self.partition(replica.at).is_some_and(|present| Arc::ptr_eq(&present, replica))
             && !replica.directory().is_offline()
@@ -162,7 +163,7 @@ impl ReplicaManager {
         are_free
     }
 
-    /// Closes those of these replicas that are on this broker, and returns them.
+    /// Closes the given replicas and returns them. Ignores any that are not on this broker.
     pub(super) fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
         let end = |at| {
             self.inner.end_move(at);

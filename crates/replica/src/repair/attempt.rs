@@ -38,7 +38,7 @@ struct Target {
 /// The result of asking the other replicas and object storage for the missing records.
 #[derive(Default)]
 struct Sources {
-    /// The replicas that know of no corruption in their own logs.
+    /// The other brokers whose replicas have no known corruption.
     intact: Vec<BrokerId>,
     /// Why a replica or object storage could not be read. While set, the missing records are not considered lost.
     unavailable: Option<String>,

@@ -1,9 +1,9 @@
 //! Repairs corrupt segments, one at a time.
 //!
-//! A failed read, a compaction or the scrubber reports a segment to `corruption`. An [`attempt`] reads
-//! it again, and fetches the missing offsets from other replicas ([`peers`]) or from object storage.
-//! Only a complete and verified segment replaces the old one. [`quarantine`] expires the files that
-//! replicas have given up. [`objects`] repairs tiered storage.
+//! A failed read, a compaction or the scrubber reports a segment to `corruption`. An [`attempt`] reads it again, and
+//! fetches the missing offsets from other replicas ([`peers`]) or from object storage. Only a complete and verified
+//! segment replaces the old one. [`quarantine`] deletes quarantined files when they expire. [`objects`] repairs tiered
+//! storage.
 
 mod attempt;
 mod objects;

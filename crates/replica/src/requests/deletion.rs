@@ -24,7 +24,7 @@ pub enum DeleteRecordsError {
         "cannot delete before offset {offset}: only records below the high watermark {high_watermark} can be deleted"
     )]
     OffsetOutOfRange { offset: Offset, high_watermark: Offset },
-    /// The topic is only compacted, or is a mirror topic.
+    /// The topic's `cleanup.policy` is only `compact`, or the topic is a mirror topic.
     #[error("the topic is read-only, or its cleanup.policy does not include delete")]
     PolicyViolation,
     /// The leader has deleted the records, but not all live replicas did before the deadline.

@@ -38,7 +38,7 @@ pub struct FetchSettings {
 #[derive(Debug, Clone, Copy)]
 pub struct FetchRead {
     pub fetch_offset: Offset,
-    /// The leader epoch that the client knows, if it checks that (KIP-320).
+    /// The leader epoch that the client expects, or `None` to skip the epoch check (KIP-320).
     pub current_leader_epoch: Option<LeaderEpoch>,
     /// The epoch of the last record that the client has, to detect a diverging log (KIP-595).
     pub last_fetched_epoch: Option<LeaderEpoch>,
@@ -53,7 +53,8 @@ pub struct FetchRead {
 /// The result of a fetch. It has whole batches, and the first may start below the requested offset.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fetched {
-    /// The batches before `chunks`, all of which have records. Empty unless the read allows zero-copy.
+    /// The batches that are returned for zero-copy transfer. They precede `chunks`, and each has at least one record.
+    /// Empty unless the read allows zero-copy.
     pub pinned: Vec<PinnedBytes>,
     /// The encoded record batches, in offset order.
     pub chunks: Chunks,

@@ -20,8 +20,8 @@ const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 /// log, and no broker could recognize their duplicates. So batches that were in flight behind a rejected one
 /// are rejected with the same error until the client retries.
 ///
-/// Sequence numbers in flight increase. A batch whose sequence number does not (the rejected batch again, an
-/// earlier one, or 0) shows that the client is retrying. So does a new producer epoch.
+/// Batches in flight have increasing sequence numbers. So the client is retrying if a batch's sequence number does not
+/// increase (the rejected batch again, an earlier batch, or 0), or if the batch has a new producer epoch.
 #[derive(Debug, Default)]
 pub struct RejectedBatches {
     /// The last rejected batch for each hash of producer and partition. A collision only causes one unnecessary retry.
@@ -68,7 +68,8 @@ impl RejectedBatches {
                 return;
             }
             (Some(error), _) if error.is_retriable() => error,
-            // This batch will not be sent again, but the rejected batch before it will.
+            // The client will not retry this batch, but will retry the rejected batch before it, so keep that batch's
+            // error.
             (Some(_), Some(before)) => before.error,
             (Some(_), None) => return,
         };

@@ -13,8 +13,8 @@ pub(crate) type CommitOutcome = Result<(), AppendError>;
 
 /// Requests that wait until the high watermark passes an offset. Each is completed exactly once.
 ///
-/// Bounded by the requests under way: a request that stops waiting drops its receiver, and its
-/// entry is removed later.
+/// The queue's size is bounded by the number of requests in flight: a request that stops waiting drops its receiver,
+/// and a later call of `wait` removes its entry.
 #[derive(Default)]
 pub(crate) struct CommitWaiters {
     waiting: VecDeque<(Offset, oneshot::Sender<CommitOutcome>)>,

@@ -1,11 +1,11 @@
-//! Finds replicas that the metadata assigns to this broker but that are not on its disks. The first
-//! image with this broker's registration shows which: partitions in later images are new.
+//! Finds replicas that the metadata assigns to this broker but that are not on its disks. Only the first image with
+//! this broker's registration is checked, because partitions that appear in later images are new.
 //!
-//! Some missing replicas are, or may be, in a log directory that has failed (KIP-858). They stay offline,
-//! because new, empty replicas in another directory would silently replace what the failed one holds. Others
-//! are lost from a directory that works, or were never created. New, empty replicas could be elected as
-//! leaders. So while the metadata relies on these replicas they are not created, and the broker registers
-//! again without them.
+//! Some missing replicas are, or may be, in a log directory that has failed (KIP-858). They stay offline, because new,
+//! empty replicas in another directory would silently replace what the failed one holds. Other missing replicas are
+//! lost from a directory that works, or were never created. An empty replacement could be elected leader, so none is
+//! created while the metadata relies on the missing replica. Instead the broker registers again and reports the replica
+//! as missing.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
-//! Chooses between copies of one replica in several log directories. They are left by a disk that
-//! has returned, or by a crash at the end of a move. A copy is deleted only if the chosen one has all
-//! its records; otherwise it is renamed to `-stray`.
+//! Chooses between copies of one replica in several log directories. Such duplicates occur when a disk is reattached,
+//! or after a crash at the end of a move. A copy is deleted only if the chosen one has all its records; otherwise it is
+//! renamed to `-stray`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,5 +1,5 @@
-//! Future replicas (copies) found at startup, left by moves that were in progress or that a crash interrupted
-//! between their two final renames. The copies have the same names as in Kafka.
+//! Handles the future replicas (copies) that are found at startup. Either their moves were still in progress, or a
+//! crash came between a move's two final renames. The copies have the same names as in Kafka.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,8 +24,8 @@ impl ReplicaManager {
         self.inner.moves.found(copies);
     }
 
-    /// Continues, finishes or cancels the moves that the last run of this broker left. The first
-    /// image with this broker's registration decides which.
+    /// Continues, finishes or cancels the moves that the last run of this broker left. The choice depends on the first
+    /// image with this broker's registration.
     pub(crate) fn resolve_copies(&self, image: &CurrentImage) {
         self.resolve_duplicates(image);
         for copy in self.inner.moves.copies() {
@@ -65,9 +65,9 @@ impl Replicas {
         copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO);
     }
 
-    /// Promotes the future replica of a lost replica, so that less has to be fetched from the
-    /// leader. The metadata does not rely on its records. Renames its directory to `path`, and
-    /// returns its flushed offset.
+    /// Promotes the future replica of a lost replica, so that less has to be fetched from the leader. The metadata does
+    /// not rely on the future replica's records. Renames the future replica's directory to `path`, and returns its
+    /// flushed offset.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let directory = copy.directory();
         let flushed_offset = copy.snapshot().flushed_offset;

@@ -240,7 +240,7 @@ impl OpenedDirectory {
         Ok(mark)
     }
 
-    /// The replicas in a directory that have a readable topic id. Others are renamed and kept.
+    /// Lists the replicas in a log directory. A replica with a malformed topic id is left out, renamed and kept.
     fn readable(&mut self, files: &LogDirectory) -> Result<Vec<PartitionDirectory>, OpenError> {
         let mut readable = Vec::new();
         for found in files.partitions()? {
@@ -260,10 +260,10 @@ impl OpenedDirectory {
         Ok(readable)
     }
 
-    /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was
-    /// interrupted. A missing replica is lost only if its recovery point is above 0, because an unflushed one may
-    /// vanish in a power failure. A directory without a topic id is incomplete, unless it was flushed but is now
-    /// empty, or has records and may have unreplayed journal entries.
+    /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was interrupted.
+    /// A missing replica is lost only if its recovery point is above 0, because an unflushed one may vanish in a power
+    /// failure. A directory without a topic id counts as lost in two cases: it was flushed but is now empty, or it has
+    /// records and may have unreplayed journal entries. Otherwise it counts as incomplete.
     fn find_gone(
         &mut self,
         files: &LogDirectory,

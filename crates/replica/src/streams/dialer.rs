@@ -17,14 +17,14 @@ use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 use crate::subscriptions::fetch_state::LeaderAddress;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
-/// A change of the metadata ends a backoff, but only after this time.
+/// A metadata change can end a reconnect backoff early, but not before this much of the backoff has passed.
 const MAX_UNINTERRUPTED_BACKOFF: Duration = Duration::from_millis(50);
 /// How often a leader that stays unreachable is reported again.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// The largest HTTP/2 flow control window (RFC 9113, section 6.9.1).
 const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
-/// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
-/// default of 16 KiB would split an ordinary batch into eight.
+/// The largest HTTP/2 frame that the leader may send. Each frame costs the leader a system call, and the default of 16
+/// KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
 
 /// The allowance for everything except record batches in the size limit of a leader's replication frame.

@@ -37,7 +37,8 @@ impl Credit {
     pub fn on_processed(&mut self, bytes: usize, now: MonotonicTime) -> usize {
         let mut used = self.budget.used.lock();
         let of_others = *used - self.window.extra_bytes();
-        // A connection takes only half of what the others leave, because it keeps its credit if it becomes idle.
+        // A connection may take only half of the budget that the other connections are not using, because it keeps its
+        // credit if it becomes idle.
         let credit = self.window.on_processed(bytes, (self.budget.limit - of_others) / 2, now);
         *used = of_others + self.window.extra_bytes();
         credit

@@ -185,8 +185,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
 
     /// Distributes up to `bytes` of the follower quota among streams with throttled subscriptions.
     ///
-    /// A leader sends a whole batch for any allowance. Many small allowances would therefore exceed
-    /// the quota many times over, so the streams use a small quota in turns.
+    /// A leader sends at least one whole batch, however small its allowance is. Many small allowances would therefore
+    /// exceed the quota many times over, so the streams take turns if the quota is small.
     pub fn distribute_quota(mut streams: Vec<Arc<Self>>, mut bytes: usize) {
         streams.sort_by_cached_key(|stream| (stream.state.lock().allowed_at, stream.leader));
         for (served, stream) in streams.iter().enumerate() {

@@ -19,10 +19,11 @@ use crate::wakes::wake_soon;
 
 /// The most subscription responses in one frame.
 const MAX_RESPONSES: usize = 1000;
-/// Limits the producer state snapshots, which subscription rejections carry, in one frame. The last response may
-/// exceed the limit.
+/// The maximum bytes of producer state snapshots in one frame. Subscription rejections carry these snapshots. The last
+/// response may exceed the limit.
 const MAX_RESPONSE_BYTES: usize = 512 << 10;
-/// Limits the memory of queued producer state snapshots. Above it, a follower that needs one is told to retry.
+/// Limits the memory of queued producer state snapshots. Above this limit, a follower that needs a snapshot is told to
+/// retry.
 const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The maximum number of `pb::Data` messages in one frame. Each holds the records of one partition read.
 const MAX_PIECES: usize = 1000;
@@ -101,8 +102,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.waker.wake();
     }
 
-    /// Records the follower's response to a probe. Before it responds, a follower ends all subscriptions that
-    /// it no longer follows.
+    /// Records the follower's response to a probe. Before it responds, a follower unsubscribes from all partitions for
+    /// which it no longer follows this leader.
     pub fn on_probe_response(&self, probe: u64) {
         // A probe cannot have been sent in the future, whatever the follower claims.
         self.probed.fetch_max(probe.min(micros(self.owner.now())), Ordering::AcqRel);
@@ -378,8 +379,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Loads a subscription's next records from the disk. That happens on a blocking thread,
-    /// because this one serves other subscriptions.
+    /// Loads a subscription's next records from disk on a blocking thread, because the calling thread serves other
+    /// subscriptions.
     fn read_from_disk(self: &Arc<Self>, subscription: u32, cold: ColdRead) {
         if !self.state.lock().hold(subscription) {
             return;

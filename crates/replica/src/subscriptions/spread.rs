@@ -9,7 +9,7 @@ use crate::ReplicaConfig;
 /// The multiplier for Fibonacci hashing of partitions onto streams: 2³² divided by the golden ratio.
 const GOLDEN_STEP: u32 = 0x9e37_79b9;
 
-/// Up to this many leaders each get the full default number of streams.
+/// With at most this many other brokers, a follower opens the full default number of streams to each leader.
 const MAX_UNSCALED_LEADERS: usize = 4;
 
 /// The number of streams to each leader.

@@ -25,7 +25,7 @@ struct Follower {
     woken: Arc<Woken>,
 }
 
-/// Whether the leader has asked for the next frame to be taken.
+/// A waker that records whether the leader has signalled that another frame may be ready.
 struct Woken(AtomicBool);
 
 impl Wake for Woken {

@@ -37,7 +37,7 @@ fn set_policy(cluster: &Cluster, policy: &str) {
     });
 }
 
-/// Writes rounds with one large record for each key.
+/// Writes one batch per round, with a large record for each key.
 fn fill(cluster: &Cluster, leader: i32, rounds: std::ops::Range<usize>) {
     for round in rounds {
         let mut builder = BatchBuilder::new(Compression::None);
@@ -51,7 +51,7 @@ fn fill(cluster: &Cluster, leader: i32, rounds: std::ops::Range<usize>) {
     }
 }
 
-/// The last round of each key, and the number of records.
+/// Reads the log, and returns the round in which each key was last written, and the number of records.
 fn table(cluster: &Cluster, leader: i32) -> (BTreeMap<String, String>, usize) {
     let (mut table, mut count, mut fetch_offset) = (BTreeMap::new(), 0, 0);
     loop {

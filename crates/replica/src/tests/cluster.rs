@@ -124,7 +124,8 @@ impl Controller {
             return reject(ErrorCode::None);
         }
         if let Some(intact) = change.intact_replica {
-            // Only a follower names the present leader. The tests have no third replica then.
+            // If the intact replica is the current leader, the sender is a follower that asks to leave the ISR. Those
+            // tests have no third replica, so only the leader remains.
             let isr = if current.leader == Some(intact) { vec![intact] } else { current.isr };
             self.elect(intact.0, &Vec::from_iter(isr.iter().map(|id| id.0)));
             return reject(ErrorCode::None);

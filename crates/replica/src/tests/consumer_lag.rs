@@ -36,7 +36,7 @@ fn await_unread(cluster: &Cluster, broker: i32, offset: i64, expected: (i64, u64
 #[test]
 fn every_broker_can_tell_what_a_consumer_has_not_read() {
     let mut cluster = Cluster::start(3, 1);
-    // Broker 3 has no replica and has to ask.
+    // Broker 3 has no replica, so it has to ask the leader for the lag.
     cluster.controller.change_partition(|partition| {
         partition.replicas = ids(&[1, 2]);
         partition.isr = ids(&[1, 2]);

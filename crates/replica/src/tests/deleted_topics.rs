@@ -84,7 +84,8 @@ fn every_record_comes_back_whenever_the_power_fails() {
 fn every_record_comes_back_after_a_power_cut_at_each_step_of_delete_and_undelete() {
     for skip in 0.. {
         let mut broker = with_records();
-        // A longer log with a later start has the name that the topic comes back under.
+        // The topic will be undeleted as "other". Until then that name belongs to a topic with a longer log and a
+        // higher log start offset.
         broker.change(|image| create_topic(image, OTHER, "other", A));
         broker.settle();
         broker.replicas.manager().append(OTHER, batch(&["x"; 20]), Acks::All, AppendOrigin::Client).unwrap();
@@ -273,7 +274,8 @@ fn a_full_disk_at_startup_does_not_cost_a_topic_that_was_undeleted_meanwhile() {
     assert_eq!(broker.values(), records);
 }
 
-/// The topic may have been undeleted while the broker was down.
+/// The rollback hides the kept replicas instead of removing them, because the topic may have been undeleted while the
+/// broker was down.
 #[test]
 fn a_rollback_to_kafka_hides_kept_replicas() {
     let mut broker = with_records();

@@ -163,7 +163,7 @@ impl Rig {
         let epoch = BrokerEpoch(self.image.version as i64 + 1);
         self.image.version += 1;
         self.image.brokers.insert(BrokerId(1), Arc::new(registration(1, epoch, 1)));
-        // No broker continues in an earlier leader epoch.
+        // Bump all leader epochs, because a broker that registers again never continues in its old leader epoch.
         let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();
         for (index, partition) in topic.partitions.clone() {
             let leader_epoch = partition.leader_epoch.next();
@@ -219,7 +219,7 @@ fn a_replica_that_may_be_in_a_failed_directory_is_not_created_again() {
     let described = node.0.describe_directories();
     let described: Vec<_> = described.iter().map(|d| (&d.path, d.is_offline, d.replicas.len())).collect();
     assert_eq!(described, [(&a, false, 1), (&b, true, 0)]);
-    // A partition created now is new.
+    // A partition that is created after startup cannot be in the failed directory, so its replica is created.
     let before = rig.image.clone();
     rig.add(3, DirectoryId::ZERO);
     node.publish(&before, &rig.image);
@@ -373,7 +373,7 @@ fn a_replica_without_a_topic_id_is_taken_up_in_the_directory_where_it_is() {
     assert_eq!(node.append(0), Ok(0));
     assert!(node.0.shutdown());
     drop(node);
-    // A new replica would be created in the first directory.
+    // Move the files to the second directory, because a new replica would be created in the first one.
     std::fs::rename(rig.path("a/orders-0"), rig.path("b/orders-0")).unwrap();
     std::fs::remove_file(rig.path("b/orders-0/partition.metadata")).unwrap();
     let node = rig.start(&["a", "b"]);

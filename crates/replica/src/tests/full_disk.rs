@@ -172,9 +172,9 @@ fn a_follower_truncates_its_log_only_when_the_disk_has_space() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// If a leader's log starts within a batch, it sends the whole batch, and an empty log is restarted
-/// for it. If the disk is too full for the batch, the log must finally start at the leader's log
-/// start, not at the start of the batch.
+/// If the leader's log start offset is inside a batch, the leader sends the whole batch, and an empty follower resets
+/// its log to the batch's base offset. Even if a full disk then delays the append, the follower must end up with the
+/// leader's log start offset.
 #[test]
 fn a_log_restarted_on_a_full_disk_restores_no_deleted_records() {
     let (mut cluster, disk) = cluster_with_memory_disk(2, |config| config.reserved_bytes = 0);

@@ -135,7 +135,8 @@ fn a_replica_that_moves_back_does_not_get_its_old_entries() {
     broker.writes_behind = false;
     broker.move_to("/b").unwrap();
     broker.finish_move();
-    // The copy in the first directory will have other records at the same places.
+    // Rewrite the log, so that after the move back it has different records at the positions of the old journal
+    // entries.
     let replica = broker.replicas.manager().partition(super::cluster::AT).unwrap();
     broker.change_partition(|partition| partition.leader = None);
     replica.truncate(1);

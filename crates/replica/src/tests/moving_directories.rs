@@ -118,7 +118,8 @@ fn a_move_to_the_current_directory_cancels_the_move() {
     broker.check("ended and started again", "/a");
 }
 
-/// The controller has to know the new directory first. Without controllers the copy keeps up.
+/// A move completes only after the controller has recorded the new directory. Until then the copy keeps up with the
+/// replica.
 #[test]
 fn without_controllers_the_copy_waits() {
     let mut broker = Broker::start();

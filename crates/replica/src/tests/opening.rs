@@ -65,7 +65,7 @@ fn formatted_as(fs: Arc<dyn FileSystem>, path: &Path, id: DirectoryId) -> LogDir
     files
 }
 
-/// Creates logs without flushing them. Each has its partition number modulo 5 batches.
+/// Creates logs without flushing them. Each log has `partition % 5` batches.
 fn fill(files: &LogDirectory) {
     let fs = files.file_system();
     let mut builder = BatchBuilder::new(Compression::None);
@@ -147,8 +147,8 @@ fn a_directory_is_used_unless_one_of_its_own_files_could_not_be_written_back() {
     assert!(matches!(failed, Err(OpenError::NoDirectory)), "its replica would count as flushed");
 }
 
-/// A clock that makes the first threads that ask for the time wait for each other. Opening a
-/// replica reads it.
+/// A clock that acts as a barrier: the first threads to read the time wait for each other. A thread reads the clock
+/// when it opens a replica.
 struct BarrierClock {
     together: usize,
     asked: Mutex<Vec<ThreadId>>,

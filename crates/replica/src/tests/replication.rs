@@ -298,7 +298,8 @@ fn short_sessions(config: &mut ReplicaConfig) {
     config.session_timeout = SHORT_SESSION;
 }
 
-/// Writes for several sessions. On a busy machine followers may sometimes confirm too late.
+/// Asserts that produce requests keep succeeding for several session timeouts. Some may fail, because on a busy machine
+/// the followers may confirm the leadership too late.
 fn assert_goes_on(cluster: &Cluster) {
     let (began, taken) = (std::time::Instant::now(), std::cell::Cell::new(0));
     await_condition("records are taken, session after session", || {

@@ -86,7 +86,8 @@ fn kept(cluster: &Cluster, id: i32) -> Vec<String> {
     kept
 }
 
-/// Broker 3 leaves with a key that is deleted later, and with two open transactions.
+/// Kills broker 3 while its log has a live key and two open transactions. Then deletes the key and ends both
+/// transactions.
 fn leave_early(cluster: &mut Cluster) {
     put(cluster, None, "deleted", Some("old"));
     put(cluster, Some(1), "aborted", Some("old"));

@@ -68,7 +68,7 @@ pub(super) fn clean_up(broker: &Broker) {
     finish(compaction(broker));
 }
 
-/// Each setting, with a value that deletes and one that keeps.
+/// Each entry has a topic setting, a value that deletes the old records, and a value that keeps them.
 const POLICIES: [(&str, &str, &str); 2] = [("cleanup.policy", "compact", "delete"), ("retention.ms", "1000", "-1")];
 
 #[test]

@@ -30,7 +30,7 @@ fn throttle(cluster: &Cluster, side: ThrottledSide, replicas: &str, rate: i64) {
     set(cluster, &ConfigResource::topic("orders"), list_key(side), replicas);
 }
 
-/// The throttled replica when broker 3 catches up with broker 1.
+/// Returns the `partition:broker` entry that throttles this side while broker 3 catches up with broker 1.
 fn replica(side: ThrottledSide) -> &'static str {
     match side {
         ThrottledSide::Leader => "0:1",

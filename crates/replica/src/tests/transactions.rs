@@ -12,7 +12,7 @@ use crate::{
 
 const PRODUCER: ProducerId = ProducerId(9);
 
-/// How a producer's transactions count epochs.
+/// Whether a producer keeps its epoch across transactions, or bumps it for each one.
 #[derive(Clone, Copy, PartialEq)]
 enum Epochs {
     Same,

@@ -1,4 +1,4 @@
-//! Caches the list of backups, which is checked before deletions so that objects that a backup needs are kept.
+//! Caches the list of backups. Deletions check the list first, so that they keep every object that a backup needs.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The read cache for object storage. Its size limit includes loads in flight.
 //!
-//! The least recently used object is evicted, except for blocks that a consumer is in the middle
-//! of. Otherwise a consumer of many partitions would evict its own blocks before it has read them.
-//! While the cache is full, loads are queued.
+//! The least recently used object is evicted, except for blocks that a consumer has not finished reading. Otherwise a
+//! consumer of many partitions would evict its own blocks before it has read them. While the cache is full, loads are
+//! queued.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};

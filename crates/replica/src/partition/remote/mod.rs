@@ -40,8 +40,8 @@ pub(crate) struct Remote {
     pub config: RemoteConfig,
     pub copying: MeteredBucket,
     pub reading: MeteredBucket,
-    /// Limits concurrent uploads, because each one buffers a whole object in memory: the configured limit, and a
-    /// semaphore with that many permits.
+    /// The configured limit on concurrent uploads, and a semaphore with that many permits. Uploads are limited because
+    /// each one buffers a whole object in memory.
     turns: Mutex<(usize, Arc<Semaphore>)>,
     pub cache: Cache,
     pub commits: CommitQueue,

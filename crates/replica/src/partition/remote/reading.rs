@@ -116,7 +116,8 @@ impl Partition {
         }
     }
 
-    /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), also for epochs that only object storage has.
+    /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), but also finds epochs whose records are only in
+    /// object storage.
     pub async fn epoch_end(
         self: &Arc<Self>,
         current_leader_epoch: Option<LeaderEpoch>,

@@ -91,7 +91,7 @@ fn a_transaction_that_continues_beyond_the_backup_is_aborted() {
     }
 }
 
-/// Also KAFKA-15388: the gaps of a log that was compacted once.
+/// Also covers KAFKA-15388: offset gaps in a log that was compacted earlier.
 #[test]
 fn what_compaction_has_touched_before_it_was_copied_is_copied_whole() {
     let tiering = Tiering::with(

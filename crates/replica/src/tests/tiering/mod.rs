@@ -111,7 +111,8 @@ impl Tiering {
         tiering
     }
 
-    /// Records have timestamps from 1970, so any retention check between two writes would otherwise roll the segment.
+    /// Raises `segment.ms`. The test records have timestamps from 1970, so any retention check between two writes would
+    /// otherwise roll the segment.
     fn disable_rolling_by_age(&self) {
         self.set(&[("segment.ms", "9000000000000")]);
     }
@@ -130,7 +131,7 @@ impl Tiering {
         self.leader = leader;
     }
 
-    /// Lets requests for keys with this ending fail. All keys end in `""`.
+    /// Makes requests fail for keys with this suffix. `Some("")` fails all requests, and `None` fails none.
     fn fail(&self, suffix: Option<&'static str>) {
         *self.bucket.failing.lock() = suffix;
     }
