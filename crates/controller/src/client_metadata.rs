@@ -1,4 +1,4 @@
-//! Passes the metadata to the controller's listener, which authenticates and authorizes with it.
+//! Publishes the metadata to the controller's listeners, which need it for authentication and authorization.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::raft::Quorum;
 ///
 /// The locally stored image, which may be stale, is published immediately. The returned future waits until the
 /// controller has caught up with the quorum, and then publishes every new image. Connections that authenticated before
-/// that stay open only if the stored credentials and TLS settings were still current.
+/// the controller caught up stay open only if the stored credentials and TLS settings turn out to be current.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
     let KafkaClients { security, publish, secondary, .. } = clients;
     let stored = quorum.feed().image();

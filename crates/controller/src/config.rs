@@ -27,7 +27,7 @@ pub struct ControllerConfig {
     /// The directory of the metadata log, `<metadata.log.dir>/__cluster_metadata-0`. Nothing else
     /// uses it.
     pub metadata_dir: PathBuf,
-    /// `cluster.id` of `meta.properties`, if it is there.
+    /// `cluster.id` from `meta.properties`, if it is set.
     pub cluster_id: Option<String>,
     /// `directory.id` of `meta.properties`.
     pub directory_id: DirectoryId,

@@ -198,8 +198,7 @@ fn check(config: &ControllerConfig) -> Result<(), StartError> {
 }
 
 fn runtime() -> io::Result<Runtime> {
-    // Blocking threads read and write snapshots and resolve names. There are few, and they end when
-    // idle.
+    // Blocking threads are needed for snapshot I/O and DNS lookups. Keep the pool small, and stop idle threads.
     current_thread()
         .max_blocking_threads(4)
         .thread_stack_size(STACK_BYTES)
@@ -235,7 +234,7 @@ fn actor_config(config: &ControllerConfig) -> ActorConfig {
     }
 }
 
-/// The inputs of the thread that runs Raft and the connections.
+/// Everything that the Raft thread needs to run Raft and to serve connections from other nodes.
 struct RaftThread {
     config: ControllerConfig,
     listener: ListeningSocket,
@@ -423,8 +422,8 @@ impl ControllerHandle {
         self.health.borrow().cluster_id.clone()
     }
 
-    /// If this controller is the only voter, waits briefly until this node's stopped broker is fenced.
-    /// No other controller could tell the remaining brokers that it has stopped.
+    /// If this controller is the only voter, waits briefly until this node's stopped broker is fenced. Once this
+    /// controller is gone, no other controller can tell the remaining brokers that this node's broker has stopped.
     pub async fn wait_until_broker_is_fenced(&self) {
         let health = self.health();
         let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };

@@ -8,8 +8,7 @@ pub struct ControllerHealth {
     pub node_id: BrokerId,
     /// The cluster ID, once the cluster is formed and this controller knows the ID.
     pub cluster_id: Option<Arc<str>>,
-    /// The cluster that this controller is bound to: its own, one that it is joining, or one that it
-    /// has promised to help form.
+    /// The ID of the cluster that this controller belongs to, is joining, or has promised to help form.
     pub bound_to: Option<Arc<str>>,
     /// The `node.id` of the active controller, if known.
     pub active_controller: Option<BrokerId>,

@@ -1,16 +1,16 @@
-//! Entry points for bytes from disks and peers, for fuzzing. Only built with the feature `fuzzing`.
+//! Fuzzing entry points for the code that parses bytes from disks and peers. Only built with the feature `fuzzing`.
 
 use bytes::Bytes;
 
 use crate::raft::hostile as raft;
 
-/// Reads the file of a metadata snapshot. With `mend` the file gets a correct checksum first.
+/// Decodes `bytes` as a metadata snapshot file. If `mend` is set, the checksum is corrected first.
 pub fn snapshot(bytes: &[u8], mend: bool) {
     raft::snapshot(bytes, mend);
 }
 
-/// Reads a log entry from the values in which the store keeps it. With `mend` the values get
-/// correct checksums and positions first.
+/// Decodes `values` as the stored chunks of one log entry. If `mend` is set, each chunk's checksum, log index and chunk
+/// numbers are corrected first.
 pub fn stored_values(values: &[&[u8]], mend: bool) {
     raft::stored_values(values, mend);
 }
@@ -20,7 +20,7 @@ pub fn raft_message(kind: u8, bytes: &[u8]) {
     raft::message(kind, Bytes::copy_from_slice(bytes));
 }
 
-/// Converts a message from a broker to the request that would be decided.
+/// Decodes a message from a broker and converts it to the controller's own type, without acting on it.
 pub fn broker_message(kind: u8, bytes: &[u8]) {
     crate::service::hostile::message(kind, Bytes::copy_from_slice(bytes));
 }

@@ -45,7 +45,7 @@ impl Balancer {
             return BalancerStep::Wait;
         }
         self.next = Some(now + STEP_INTERVAL);
-        // Planning is expensive, so wait until several new moves can start.
+        // Planning is expensive, so wait until enough running moves have finished that several new ones can start.
         if moves_under_way(image) > self.planned_moves.max(MAX_MOVES_PER_BROKER) / 2 {
             return BalancerStep::Wait;
         }
@@ -53,7 +53,8 @@ impl Balancer {
         BalancerStep::Plan
     }
 
-    /// Schedules the next step after a plan has finished. Returns whether `decide` has something to do.
+    /// Schedules the next step after a plan has finished. Returns whether there are moves to start, or earlier moves to
+    /// check for completion.
     pub fn on_plan_finished(&mut self, now: MonotonicTime, image: &MetadataImage, moves: &[ProposedMove]) -> bool {
         self.is_planning = false;
         self.planned_moves = moves_under_way(image) + moves.len();

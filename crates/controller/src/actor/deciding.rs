@@ -97,7 +97,8 @@ impl<R: Rng> Actor<R> {
         self.meters.of_caller(self.pipeline.image(), now, QuotaKind::Mutations, &forwarded.caller)
     }
 
-    /// Updates the state that is not in the metadata. Call this before the pipeline accepts the outcome.
+    /// Updates the actor's in-memory state after a decision: quota usage, sessions and the rebalance timer. Call this
+    /// before the pipeline accepts the outcome.
     fn follow_up(&mut self, now: MonotonicTime, request: &Request, outcome: &Outcome) {
         if let Some(quota) = self.quota_of(now, request) {
             quota.spend(now, outcome.mutations(self.pipeline.image()) as f64);

@@ -1,5 +1,5 @@
-//! One decision, with a copy of everything that it reads. It runs outside the actor, because its cost grows with the
-//! cluster.
+//! Runs one decision on a copy of the state that it reads. Decisions run outside the actor, because their cost grows
+//! with the cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::decide::{self, Controllers, DecisionContext, Liveness, Outcome, Reply
 pub struct PendingDecision {
     pub(super) controller_epoch: u64,
     pub(super) origin: Origin,
-    /// `None` forms the cluster.
+    /// The request to decide, or `None` if this decision forms the cluster.
     pub(super) request: Option<Request>,
     pub(super) config: Arc<ActorConfig>,
     pub(super) image: MetadataImage,

@@ -23,9 +23,9 @@ pub enum Event {
         request: Request,
     },
     Session(SessionEvent),
-    /// The state machine applied entries or installed a snapshot, and this is the image now. Sent
-    /// on every node, active or not, and always before the `Proposed` event of an entry it
-    /// contains. The actor ignores a version that is not above the last one.
+    /// The new image, after the state machine has applied entries or installed a snapshot. Sent on every node, active
+    /// or not, and always before the `Proposed` event of an entry that the image contains. The actor ignores a version
+    /// that is not above the last one.
     ImageAdvanced(MetadataImage),
     /// The outcome of a proposal is known.
     Proposed {

@@ -7,14 +7,14 @@
 //!   proposed as one entry at a time.
 //! - One decision runs at a time, outside the actor, so that heartbeats never wait for it.
 //! - A reply, even an error or a read, is sent when the entry that it may depend on is committed.
-//! - If an entry was not applied, everything decided on top of it is dropped. The image is loaded
-//!   again, never rolled back, and the controller activates itself again before it decides. Old
-//!   proposals that are still open are stale from then on.
+//! - If an entry was not applied, everything decided on top of it is dropped. The decided image is reloaded from the
+//!   committed one, never rolled back. The controller commits a new `Activate` record before it decides again, which
+//!   makes any older proposal that is still in flight stale.
 //! - Records that would break an invariant of the metadata are not proposed. Their request is
 //!   rejected.
-//! - Leaderships of live brokers move in steps. A step waits until all brokers have applied the one
-//!   before.
-//! - "Not done" is only reported if that is certain; otherwise the outcome is unknown.
+//! - Partition leaderships move away from live brokers in batches, called steps. A step waits until all brokers have
+//!   applied the previous step.
+//! - A request is reported as not executed only if that is certain. Otherwise its outcome is reported as unknown.
 //!
 //! # Driving it
 //!
@@ -24,16 +24,15 @@
 //! 1. `Event::ImageAdvanced(image)` whenever the state machine has applied something, on every
 //!    node, including what was loaded from disk at startup. Cloning the image is O(1). The event
 //!    must come *before* the `Proposed { Applied }` of an entry in it.
-//! 2. `Event::LeadershipGained` when Raft's metrics say that this node leads, `LeadershipLost` when
-//!    they no longer do. The actor then proposes `Activate` (in an empty cluster also
-//!    `FormCluster`), and requests wait until that is applied. Late events do no harm: Raft rejects
-//!    an entry of a former leader, or it is stale.
-//! 3. `Effect::Propose` → `raft.client_write(entry)` in its own task, which ends with
-//!    `Event::Proposed`. Every proposal gets exactly one outcome, limited by a deadline of the
-//!    driver: applied → `Applied { version }` or `Stale`, as `MetadataImage::replay` says;
-//!    `ForwardToLeader` → `NotProposed`; deadline, `Fatal` or anything else → `Unknown`. At most
-//!    one proposal of the current leadership is open. One of an earlier leadership may still be,
-//!    and its outcome is reported as well.
+//! 2. `Event::LeadershipGained` when Raft's metrics say that this node leads, `LeadershipLost` when they no longer do.
+//!    The actor then proposes `Activate` (in an empty cluster also `FormCluster`), and requests wait until that is
+//!    applied. Late events do no harm: an entry of a former leader is either rejected by Raft, or ignored as stale when
+//!    it is replayed.
+//! 3. `Effect::Propose` → `raft.client_write(entry)` in its own task, which ends with `Event::Proposed`. Every proposal
+//!    gets exactly one outcome, limited by a deadline of the driver: applied → `Applied { version }` or `Stale`, as
+//!    `MetadataImage::replay` says; `ForwardToLeader` → `NotProposed`; deadline, `Fatal` or anything else → `Unknown`.
+//!    At most one proposal of the current leadership is in flight. A proposal of an earlier leadership may also still
+//!    be in flight, and its outcome is reported as well.
 //! 4. `Event::Request` with a number from the driver. Exactly one `Effect::Reply` with that number
 //!    follows, unless the process ends. The driver may stop waiting at any time; the client then
 //!    gets an *unknown* outcome, and the late reply is dropped.

@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// The batch size of metadata log entries: decisions share an entry until it reaches this size. One more decision on
-/// top of that still fits in 256 KiB, unless it is a large change of one topic.
+/// The batch size of metadata log entries: decisions share an entry until it reaches this size. With the decision that
+/// crosses this limit, the entry still fits in 256 KiB, unless that decision is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
@@ -95,7 +95,7 @@ pub(super) struct Pipeline {
 }
 
 impl Pipeline {
-    /// Starts with a committed image.
+    /// Creates an empty pipeline on top of a committed image.
     pub(super) fn new(image: &MetadataImage) -> Pipeline {
         Pipeline { image: image.clone(), waiting: VecDeque::new() }
     }
@@ -135,7 +135,7 @@ impl Pipeline {
     ) -> Option<Parked> {
         let base_version = self.image.version;
         let parked = Parked { origin, reply: outcome.reply, incident, audit, is_split: outcome.entries.len() > 1 };
-        // Opening the entries advances the version.
+        // Restore the version from before this outcome, because `open_entry` advances it below.
         self.image = image;
         self.image.version = base_version;
         for (at, records) in outcome.entries.into_iter().enumerate() {
@@ -153,8 +153,8 @@ impl Pipeline {
         }
     }
 
-    /// Takes the next entry to propose. The last entry stays while a decision runs, because that decision's records
-    /// are based on the same version.
+    /// Takes the next entry to propose. The last entry is held back while a decision runs, because that decision's
+    /// records will be added to this entry.
     pub(super) fn next(&mut self, is_deciding: bool) -> Option<Decided> {
         if self.waiting.len() == 1 {
             if is_deciding {

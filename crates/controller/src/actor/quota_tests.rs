@@ -9,7 +9,7 @@ use super::tests::Bench;
 use super::*;
 use crate::decide::{Forwarded, KafkaRequest, KafkaResponse, Reply};
 
-/// The error codes and the throttle time.
+/// Sends a request as `user`, and returns the response's error codes and throttle time.
 fn ask(bench: &mut Bench, user: &str, version: i16, request: KafkaRequest) -> (Vec<i16>, i32) {
     fn summary(response: &impl Message) -> (Vec<i16>, i32) {
         let mut codes = Vec::new();

@@ -30,7 +30,7 @@ pub(super) struct Reports {
     elections: BTreeSet<(MonotonicTime, TopicIdPartition)>,
 }
 
-/// The part of the reports of which each decision gets a copy.
+/// The log directory generations and log summaries that brokers have reported. Each decision gets a copy.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReceivedReports {
     generations: BTreeMap<BrokerId, Generations>,
@@ -50,7 +50,8 @@ impl Reports {
         self.elections.first().map(|(due, _)| *due)
     }
 
-    /// Repeats all elections now, because requests for them may have been dropped.
+    /// Makes the elections of all leaderless partitions due now, because queued election requests may have been
+    /// dropped.
     pub(super) fn repeat_elections(&mut self, now: MonotonicTime) {
         self.elections = self.received.partitions.keys().map(|at| (now, *at)).collect();
         for (_, at) in &self.elections {

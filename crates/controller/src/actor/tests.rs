@@ -14,12 +14,12 @@ fn at(ms: u64) -> MonotonicTime {
     MonotonicTime::from_millis(ms)
 }
 
-/// An actor and a log in which its proposals are applied when the test says so.
+/// An actor with a simulated metadata log. The test chooses when each proposal is applied.
 pub(super) struct Bench {
     pub(super) actor: Actor<StdRng>,
     pub(super) log: MetadataImage,
     pub(super) now: u64,
-    /// Whether the test runs the decisions. Otherwise they take no time.
+    /// Whether the test runs each pending decision itself. Otherwise decisions complete immediately.
     pub(super) holds_decisions: bool,
     pub(super) open: Vec<(ProposalId, MetadataEntry)>,
     replies: Vec<(u64, Result<Reply, NotDecided>, u64)>,
@@ -50,7 +50,7 @@ impl Bench {
         }
     }
 
-    /// Active, in a formed cluster with broker 1.
+    /// Creates an active controller in a formed cluster with broker 1.
     pub(super) fn with_broker() -> Bench {
         let mut bench = Bench::new();
         bench.step(Event::LeadershipGained);
@@ -126,7 +126,7 @@ impl Bench {
         id
     }
 
-    /// The one reply to a request.
+    /// Returns the reply to a request, and asserts that there is exactly one.
     pub(super) fn reply(&self, id: u64) -> (Result<Reply, NotDecided>, u64) {
         let found: Vec<_> = self.replies.iter().filter(|(of, _, _)| *of == id).collect();
         assert_eq!(found.len(), 1, "one reply to request {id}: {found:?}");
@@ -201,7 +201,7 @@ pub(super) fn create(bench: &Bench, name: &str) -> Request {
     create_on(bench, name, &[1])
 }
 
-/// One partition on these brokers.
+/// Builds a request that creates a topic with one partition on these brokers.
 pub(super) fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
     let assignment = CreatableReplicaAssignment { partition_index: 0, broker_ids: brokers.to_vec() };
     let topic = CreatableTopic {

@@ -8,7 +8,7 @@ use raftsman_types::{BrokerId, WallTime};
 
 use super::context::{ClusterSettings, Controllers, Decision, DecisionContext, Draft};
 
-/// The record that a controller writes before it decides anything.
+/// Returns the `Activate` record, which a new Raft leader writes before it decides any request.
 pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRecord> {
     vec![MetadataRecord::Activate { controller, epoch: None, time }]
 }

@@ -1,11 +1,11 @@
-//! The active controller's decisions: from an image and a request to records and a reply. They do
-//! no I/O. The records are applied by `replay` in `raftsman-metadata`.
+//! The active controller's decisions. A decision takes a metadata image and a request, and returns records and a reply.
+//! Decisions do no I/O. The records are applied by `replay` in `raftsman-metadata`.
 //!
 //! Each module uses only those before it: `context` (what a decision reads and writes),
 //! `partitions`, `brokers`, `admin` (requests of Kafka's clients).
 //!
-//! A large change is split into entries at points where the image is valid, so that an entry
-//! has at most 256 KiB. What a client changes in one topic is not split.
+//! A large change is split into entries at points where the image is valid, so that an entry has at most 256 KiB. The
+//! exception is a client's change of one topic, which stays in one entry of up to 6 MiB so that it is atomic.
 
 mod admin;
 mod brokers;

@@ -17,7 +17,8 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Wraps a decision, or a rejection without records, in the reply to its kind of request.
+    /// Builds the outcome of a decision, or of a rejection, which has no records. `reply` is the `Reply` variant for
+    /// the request's type.
     pub(super) fn of<T>(
         decided: Result<Decision<T>, RequestError>,
         reply: fn(Result<T, RequestError>) -> Reply,
@@ -28,11 +29,11 @@ impl Outcome {
         }
     }
 
-    /// Replays the records on a copy of the image that they were decided on, and returns that copy with its last
-    /// entry still open.
+    /// Replays the records on a copy of the image that they were decided on, and returns that copy. The copy's version
+    /// does not count the last entry yet, because more records may be added to that entry.
     ///
     /// # Errors
-    /// A record is invalid, or its level is not finalized. The outcome must not be written, because
+    /// A record is invalid, or needs a feature level that is not finalized. The outcome must not be written, because
     /// some node could not replay it.
     pub fn check(&self, image: &MetadataImage) -> Result<MetadataImage, BrokenInvariant> {
         let mut image = image.clone();

@@ -30,7 +30,7 @@ pub enum Request {
     RestoreBroker(BrokerId),
     /// Applies the demotions to all partitions again. Requested by the controller itself.
     EnforceDemotions,
-    /// Log directories of a broker went offline. Its replicas in them leave ISR and ELR.
+    /// Log directories of a broker went offline. The replicas in those directories leave the ISR and the ELR.
     DirectoriesOffline {
         broker: BrokerReference,
         directories: Vec<DirectoryId>,
@@ -45,7 +45,7 @@ pub enum Request {
     AlterPartition(AlterPartition),
     AlterRemoteLogs(AlterRemoteLogs),
     ReportRemovals(ReportRemovals),
-    /// Forgets the deleted topics that have expired. Requested by the controller itself.
+    /// Permanently removes the deleted topics whose undelete period has expired. Requested by the controller itself.
     ExpireDeletedTopics,
     AllocateProducerIds(BrokerReference),
     /// Records the features that the controllers have reported. Requested by the controller itself.
@@ -55,7 +55,7 @@ pub enum Request {
     /// Preferred replicas that can lead get their leaderships back. Requested by the controller
     /// itself.
     RebalanceLeaders,
-    /// The balancer's next step, with moves that were planned. Requested by the controller itself.
+    /// Starts the balancer's planned moves, and cleans up after finished moves. Requested by the controller itself.
     Balance(Vec<ProposedMove>),
     /// A client's admin request, forwarded by a broker or sent directly to the controller.
     Forwarded(Box<Forwarded>),

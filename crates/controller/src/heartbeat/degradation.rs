@@ -26,8 +26,8 @@ const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
 /// The minimum number of peers that a broker is compared with. A single peer is not enough to establish a normal delay.
 const MIN_PEERS: usize = 2;
-/// How long a peer's median stays valid for comparisons. It has to outlast its round, because a slow flush is reported
-/// later than the peers' fast flushes.
+/// How long a peer's median stays valid for comparisons. The median has to stay valid for longer than one round,
+/// because a slow flush is reported later than the peers' fast flushes.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// A broker's count of consecutive slow rounds is reset after this long without measurements. Shorter gaps, such as a
 /// few rounds without a flush, do not reset it.
@@ -75,7 +75,7 @@ pub struct Degradation {
 struct Measurements {
     /// One series for each resource, in the order of `RESOURCES`.
     series: [Series; 2],
-    /// Since when a demoted broker has worked normally.
+    /// When the demoted broker's current period of normal operation began.
     quiet_since: Option<MonotonicTime>,
     is_tolerated: bool,
 }

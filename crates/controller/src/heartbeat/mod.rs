@@ -1,9 +1,9 @@
 //! Broker failure detection by heartbeats and probes. A pure state machine.
 //!
-//! A broker is dead if an open connection to it broke *and* a new one is refused, or not accepted
-//! in time. Only this controller's own probe decides that; a report by another broker merely
-//! triggers the probe. A process that is stopped but not dead keeps its connections, so only
-//! missing heartbeats reveal it. The heartbeat stream is the session.
+//! A broker is considered dead if an open connection to it broke *and* a new connection, the probe, is refused or times
+//! out. Only this controller's own probe decides; a report by another broker merely triggers the probe. A process that
+//! hangs or is suspended keeps its connections, so only missing heartbeats reveal it. Each broker sends the heartbeats
+//! of its session on one gRPC stream.
 //!
 //! `degradation` finds the brokers that are alive but slow.
 

@@ -24,7 +24,7 @@ pub(super) struct Session {
     /// Whether the session was reported as expired. It is reported again only after another
     /// heartbeat.
     pub has_expired: bool,
-    /// When the broker's inter-broker address refused a probe, unless a later probe was accepted.
+    /// When the broker's inter-broker address began to refuse probes. `None` if the latest probe was not refused.
     pub connection_refused_at: Option<MonotonicTime>,
     has_logged_connection_refused: bool,
     pub wants_shutdown: bool,

@@ -97,7 +97,7 @@ impl Sessions {
         }
     }
 
-    /// What a decision has to know about each session: the broker's liveness, and whether the broker is stopping.
+    /// Returns each broker's liveness, and whether the broker is stopping. Decisions get a copy of this map.
     pub fn states(&self) -> BTreeMap<BrokerId, (Liveness, bool)> {
         self.by_broker.iter().map(|(id, session)| (*id, (self.liveness(*id), session.wants_shutdown))).collect()
     }
@@ -389,7 +389,8 @@ impl Sessions {
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
         let is_connection_refused = result == ProbeResult::ConnectionRefused && !is_other;
         session.connection_refused_at = is_connection_refused.then(|| session.connection_refused_at.unwrap_or(now));
-        // A refused probe is inconclusive while the stream is open. An exit closes the stream, and we probe again.
+        // A refused probe is inconclusive while the heartbeat stream is open. If the broker has exited, its stream will
+        // break, which triggers another probe.
         let may_be_running = was_heard_since || is_connection_refused && session.stream.is_some();
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;

@@ -30,7 +30,7 @@ pub(crate) struct ControllerService {
     states: watch::Receiver<QuorumState>,
     inputs: mpsc::Sender<Input>,
     next_stream: AtomicU64,
-    /// The runtime that streams metadata to watchers. It is neither the actor's nor Raft's.
+    /// The runtime that streams metadata to watchers. It is separate from the actor's and Raft's runtimes.
     feeders: Handle,
 }
 

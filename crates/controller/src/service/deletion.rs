@@ -8,8 +8,8 @@ use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-/// How long a node's clock reading stays valid. Expired readings are kept while the clock of a running node disagrees
-/// with the time that a majority last agreed on.
+/// How long a node's clock reading stays valid. Expired readings are kept as long as a running node's clock contradicts
+/// the last majority of clocks.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
 /// How long a new leader waits for the clocks of a majority of all nodes to agree. After that, a majority of the
 /// running nodes is enough, so that dead brokers do not suspend retention forever.
@@ -138,7 +138,8 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        // End the wait only after a broker has reported: until the log is replayed, the brokers are not known.
+        // Stop requiring a majority of all nodes only after a broker has reported. Before that, the log may not be
+        // replayed yet, so the count of all nodes may lack the brokers.
         if self.suspensions.is_some() {
             self.waits_until = now;
         }
@@ -156,8 +157,8 @@ impl DeletionMonitor {
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)
     }
 
-    /// Whether deleted topics and delegation tokens may expire. Only brokers store suspensions, so
-    /// one of them has to report first.
+    /// Whether deleted topics and delegation tokens may expire. Nothing expires until a broker has reported, because
+    /// deletion suspensions are stored only on brokers.
     pub fn may_expire(&self, (now, own): (MonotonicTime, WallTime), image: &MetadataImage) -> bool {
         let is_clear = match &self.suspensions {
             Some(suspensions) => suspensions.unconfirmed().next().is_none(),

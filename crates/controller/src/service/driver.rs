@@ -95,7 +95,8 @@ impl Driver {
         mut states: watch::Receiver<QuorumState>,
         active: watch::Sender<bool>,
     ) {
-        // An unbounded channel is safe: one decision, proposal and plan, and one probe per broker are in flight.
+        // An unbounded channel is safe, because few tasks run at a time: one decision, one proposal, one balancer plan,
+        // and one probe per broker.
         let (done_sender, mut done) = mpsc::unbounded_channel();
         let mut bindings = quorum.identity().watch_binding();
         let mut versions = quorum.feed().watch_version();

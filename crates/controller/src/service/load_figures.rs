@@ -61,7 +61,7 @@ impl LoadSurvey {
         for surveyed in join_all(asked).await {
             let Some((broker, response)) = surveyed else { continue };
             add(&mut figures, image, broker, &response);
-            // The metadata streams share this thread.
+            // Yield after each broker, because the metadata streams run on the same thread.
             tokio::task::yield_now().await;
         }
         let figures = Arc::new(figures);

@@ -81,7 +81,7 @@ async fn grpc_methods_require_cluster_action() {
     let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
     for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_rejected) in [("alice", true), ("bob", false)] {
-            // The request has no message, so it fails in the service if it gets there.
+            // The request body is empty, so an authorized request fails in the service, with another code.
             let request = http::Request::post(*path).extension(Caller::of(Principal::User(user.into())));
             let response = routes.call(request.body(Body::empty()).unwrap()).await.unwrap();
             let code = Status::from_header_map(response.headers()).map(|status| status.code());
@@ -95,7 +95,7 @@ async fn grpc_methods_require_cluster_action() {
 #[tokio::test]
 async fn voter_changes_require_alter_on_the_cluster() {
     let (quorum, _home) = denying(Operation::Alter).await;
-    // The requests name another cluster, so that those that are allowed end at the next check.
+    // The requests name another cluster, so that an authorized request fails the cluster ID check and changes nothing.
     let add = AddRaftVoterRequest { cluster_id: Some("other".into()), ..Default::default() };
     let remove = RemoveRaftVoterRequest { cluster_id: Some("other".into()), ..Default::default() };
     for (principal, code) in

@@ -17,7 +17,8 @@ pub(super) fn malformed(error: &ConvertError) -> Status {
     Status::invalid_argument(error.to_string())
 }
 
-/// The status if this controller is not active. Contains the address of the active one, if known.
+/// Builds the gRPC status with which an inactive controller rejects a request. The status contains the active
+/// controller's address, if known.
 pub(super) fn not_active(active: Option<&str>) -> Status {
     let mut status = Status::unavailable("this controller is not active");
     if let Some(value) = active.and_then(|address| address.parse().ok()) {

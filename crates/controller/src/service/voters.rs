@@ -1,4 +1,4 @@
-//! AddRaftVoter and RemoveRaftVoter (KIP-853), as brokers and controllers forward them.
+//! Handles the AddRaftVoter and RemoveRaftVoter requests (KIP-853) that brokers and controllers forward.
 
 use std::time::Duration;
 

@@ -53,8 +53,8 @@ pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadata
     }
 }
 
-/// Checks that the watcher's metadata is part of this controller's history. Only a leader that a majority confirms
-/// reports a divergence, because any other controller may itself be out of date.
+/// Checks that the watcher's metadata is part of this controller's history. A divergence is reported only after a
+/// majority has confirmed that this controller is the leader, because any other controller may itself be out of date.
 async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<(), Status> {
     let ancestry = || quorum.feed().image().ancestry_of(position);
     let mut versions = quorum.feed().watch_version();

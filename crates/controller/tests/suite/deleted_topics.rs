@@ -1,4 +1,5 @@
-//! The transcripts' steps for remote logs, restores and deleted topics, and what transcripts cannot show.
+//! The transcripts' steps for remote logs, restores and deleted topics, and tests of the cases that transcripts cannot
+//! express.
 
 use raftsman_controller::decide::{AlterRemoteLogs, ClusterSettings, KafkaRequest, Reply, ReportRemovals, Request};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;

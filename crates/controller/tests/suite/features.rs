@@ -31,7 +31,7 @@ fn formed_with(second: Report) -> World {
     World::formed_by(controllers(second), ClusterSettings::default())
 }
 
-/// The error message, which is empty if the level is finalized.
+/// Sends UpdateFeatures, and returns the error message, which is empty on success.
 fn update(world: &mut World, feature: &'static str, level: i16, upgrade_type: i8) -> String {
     let update =
         FeatureUpdateKey { feature: feature.into(), max_version_level: level, upgrade_type, ..Default::default() };

@@ -227,7 +227,7 @@ fn a_rewind_returns_to_the_later_of_both_clusters_switches() {
             (LinkState::Stopping, Following)
         );
 
-        // A failover before the truncation must not take the diverged records for the source's.
+        // A failover before the truncation must not mistake the diverged records for records of the source.
         send(world, request("failover", &[]));
         advance(world, Aborting, |update| update.ends[0].end_offset = 20);
         assert_eq!(mirror(world).ends[0].offset, common_end);

@@ -1,4 +1,4 @@
-//! Every entry that any sequence of requests leads to keeps the image valid.
+//! Property tests: for any sequence of requests, the image is valid after every log entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -265,7 +265,7 @@ fn a_large_change_is_cut_into_entries_that_are_each_valid() {
     assert!(outcome.entries.len() > 2);
     let version_before = world.image.version;
     run_checked(&mut world, &again);
-    // The epoch is the version of the very entry that holds the registration, the last one.
+    // The broker epoch is the version of the last entry, which holds the registration.
     assert_eq!(world.image.broker_epoch(BrokerId(3)), Some(BrokerEpoch(world.image.version as i64)));
     assert_eq!(world.image.version, version_before + outcome.entries.len() as u64);
 }

@@ -51,7 +51,8 @@ fn world() -> World {
     world
 }
 
-/// The response, and whether there are records.
+/// Decides a request with the `denied` permissions denied to `user`. Returns the response, and whether the decision
+/// produced records.
 fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
     world.authorizer = Authorizer::standard(AuthorizerSettings::default());
     world.image.allow_all_but(user, denied);

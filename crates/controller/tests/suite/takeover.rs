@@ -11,7 +11,8 @@ fn origin(world: &World) -> KafkaOrigin {
     KafkaOrigin { metadata_version: 21, kraft_version: 0, quorum_epoch: 1, first_version: world.image.version + 1 }
 }
 
-/// Kafka has registered brokers 1 and 2, and both are in sync. One of them is too few to commit.
+/// Kafka has registered brokers 1 and 2, and both are in sync. `min.insync.replicas` is 2, so one broker alone cannot
+/// commit records.
 fn taken_over() -> World {
     let mut world = World::new(ClusterSettings::default());
     world.start(1).start(2);

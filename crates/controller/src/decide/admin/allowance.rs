@@ -1,5 +1,5 @@
-//! How many partitions one request may create or delete under `controller_mutation_rate` (KIP-599). The
-//! actor charges the client's token bucket afterwards, for the records that result.
+//! How many partitions one request may create or delete under `controller_mutation_rate` (KIP-599). The actor charges
+//! the client's token bucket afterwards, for the partitions that were actually created or deleted.
 
 use raftsman_quota::Balance;
 use raftsman_types::ErrorCode;

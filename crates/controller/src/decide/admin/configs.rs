@@ -197,7 +197,8 @@ fn plan(
         checked.map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Broker {
-        // As in Kafka, other broker settings may contradict each other until a topic uses them.
+        // Check only the retention and cleanup defaults. As in Kafka, other broker settings may contradict each other
+        // until a topic uses them.
         let mut altered = image.clone();
         altered.configs.insert(resource.clone(), Arc::new(after.clone()));
         let broker = resource.name.parse().ok().map(BrokerId);
@@ -396,8 +397,8 @@ pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resour
     let settings: Vec<MetadataRecord> = settings.collect();
     let changed = |keys: &[&str]| changes.iter().any(|(key, _)| keys.contains(&&**key));
     // Update the partitions before the settings. The records may span several entries, and the controller may fail
-    // between them. With the opposite order, leaders could then acknowledge writes under weaker settings than elections
-    // assume.
+    // between them. If the settings came first, such a failure could leave leaders acknowledging writes under the new,
+    // weaker settings, while elections still trust the old ELR and durability.
     if changed(&[topic::MIN_INSYNC_REPLICAS.name()]) {
         clear_elr(draft, resource);
     }
@@ -445,7 +446,7 @@ fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
 }
 
 /// Clears the ELRs, because eligibility depends on `min.insync.replicas` (KIP-966). Leaderless partitions keep their
-/// ELR: they commit nothing under any minimum, and could never elect a leader without it.
+/// ELR: they commit no records whatever the setting is, and need their ELR to elect a leader.
 pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some())
     {
@@ -473,8 +474,8 @@ fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &Me
     }
 }
 
-/// Rejects a new retention in hours or minutes that would override one in a finer unit. In Kafka the
-/// finer unit wins, wherever it is set.
+/// Rejects a change of `log.retention.hours` or `log.retention.minutes` that would override a retention setting with a
+/// finer unit. In Kafka the finer unit takes precedence, wherever it is set.
 fn check_retention_unit(
     image: &MetadataImage,
     broker: Option<BrokerId>,

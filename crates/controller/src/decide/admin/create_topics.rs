@@ -242,7 +242,8 @@ pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, n
 }
 
 /// Returns an existing topic name that differs from `name` only in dots and underscores. The two topics would have the
-/// same metric names. The search skips variants that are not a prefix of an existing name.
+/// same metric names. The spellings are built word by word, and a partial spelling is dropped as soon as no existing
+/// name starts with it.
 fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
     let begins_a_name = |start: &String| {
         let mut from_there = image.topic_ids.range::<_, str>((Bound::Included(start.as_str()), Bound::Unbounded));

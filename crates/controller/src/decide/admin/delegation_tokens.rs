@@ -218,7 +218,7 @@ fn build_decision(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), E
     }
 }
 
-/// The requested period, capped at the limit. Zero or less selects the limit.
+/// Returns the requested period, capped at the limit. A request for zero or less gets the limit.
 fn at_most(asked_ms: i64, limit_ms: i64) -> i64 {
     if asked_ms > 0 { asked_ms.min(limit_ms) } else { limit_ms }
 }

@@ -80,8 +80,7 @@ macro_rules! apis {
         }
 
         impl KafkaRequest {
-            /// Reads a request's body. `None` if this controller does not serve the API, or not in
-            /// that version.
+            /// Decodes a request's body. Returns `None` if this controller does not support the API or the version.
             ///
             /// # Errors
             /// The body is malformed.

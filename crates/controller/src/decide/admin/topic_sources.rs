@@ -23,7 +23,8 @@ use crate::decide::partitions::deleted;
 /// The limit for a restored partition's leader epoch. A billion more elections fit before the epoch overflows.
 const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
 
-/// Parses the backup or deleted topic from which a requested topic is to be restored, if its configs name one.
+/// Returns the source that a requested topic's configs name: a backup or a deleted topic. `None` for an ordinary new
+/// topic.
 pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, RequestError> {
     let entries = topic.configs.iter().map(|entry| (&*entry.name, entry.value.as_deref().unwrap_or_default()));
     TopicSource::from_entries(entries).map_err(invalid)

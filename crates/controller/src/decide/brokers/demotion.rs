@@ -40,7 +40,8 @@ pub(in crate::decide) fn demote(
     Ok(draft.finish(()))
 }
 
-/// Ends a demotion. The leaders add the broker to their ISRs, and its leaderships return afterwards.
+/// Ends a demotion. Partition leaders then add the broker back to their ISRs, and a later leader rebalance returns its
+/// leaderships.
 pub(in crate::decide) fn restore(context: &DecisionContext<'_>, id: BrokerId) -> Decision<()> {
     let mut draft = Draft::new(context.image);
     if context.image.is_demoted(id) {

@@ -10,7 +10,7 @@ use crate::decide::partitions::election::{
     Election, Target, change_between, directory_of, is_in_missing_directory, partitions_where, without,
 };
 
-/// Reports in which log directories a broker has its replicas.
+/// A broker's report of which log directory holds each of its replicas.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AssignDirectories {
     pub sender: BrokerReference,

@@ -24,8 +24,8 @@ pub(in crate::decide) fn fence(
 }
 
 /// Handles a live broker whose disk has stalled. The broker is fenced only if a partition that it blocks has enough
-/// other in-sync replicas to continue. Otherwise fencing would not help, and three nodes that share one busy disk would
-/// all be fenced.
+/// other in-sync replicas to continue. Without such a partition, fencing would not help. The check also keeps three
+/// nodes that share one busy disk from all being fenced.
 pub(in crate::decide) fn fence_stalled(
     context: &DecisionContext<'_>,
     broker: BrokerReference,

@@ -1,4 +1,4 @@
-//! Decisions about brokers, and what follows from them for partitions.
+//! Decisions about brokers, such as registration and fencing, and the partition changes that they cause.
 
 pub(super) mod demotion;
 pub(super) mod directories;

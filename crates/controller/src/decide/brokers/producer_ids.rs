@@ -1,4 +1,4 @@
-//! Allocates producer ids in blocks (KIP-730). A block is in the log before any of its ids is used.
+//! Allocates producer ids in blocks (KIP-730). A block is committed to the metadata log before any of its ids is used.
 
 use std::ops::Range;
 
@@ -61,7 +61,8 @@ pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> R
     if next_producer_id > 2 * FIRST_IDS.end {
         return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
     }
-    // If no block is allocated yet, keep the random start, provided that all of `FIRST_IDS` is high enough.
+    // If no block is allocated yet, the first block will start at a random ID in `FIRST_IDS`, so a record is needed
+    // only if `next_producer_id` is above the start of that range.
     let floor = if draft.image().next_producer_id == 0 { FIRST_IDS.start } else { draft.image().next_producer_id };
     if next_producer_id > floor {
         let broker = BrokerId::NONE;

@@ -44,7 +44,7 @@ pub struct RegisterBroker {
     pub clean_shutdown_epoch: BrokerEpoch,
     /// `min.insync.replicas` from the broker's server.properties. Only used while the cluster has no value.
     pub min_insync_replicas: Option<i32>,
-    /// Replicas with corruption below the recovery point, and replicas that existed and are gone.
+    /// Replicas with corruption below the recovery point, and replicas that the broker once had but has lost.
     pub corrupt: Vec<TopicIdPartition>,
     /// Assigned replicas for which the broker found no files. These replicas may never have been created.
     pub missing: Vec<TopicIdPartition>,
@@ -62,7 +62,7 @@ pub struct Registered {
     pub cluster_id: Arc<str>,
 }
 
-/// The state of a replica that a broker comes back with, according to its registration.
+/// The state of a restarted broker's replica, as inferred from the broker's registration request.
 enum ReplicaState {
     /// The replica has every record that it ever acknowledged.
     Kept,
@@ -222,8 +222,8 @@ fn adopt_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
 }
 
 /// Removes a registering broker from every ISR, because it starts fenced, and from the ELR of partitions for which it
-/// may lack records. Partitions that it led get another leader, or none until one is available. Their leader epoch
-/// always increases, so the broker never resumes leading in an old epoch.
+/// may lack records. Partitions that it led get another leader, or none until one is available. The leader epoch of
+/// those partitions always increases, so the broker never resumes leading in an old epoch.
 fn withdraw_replicas(
     context: &DecisionContext<'_>,
     draft: &mut Draft,
@@ -269,7 +269,7 @@ fn withdraw_replicas(
         let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
-            // Keep a possibly incomplete replica if it is the deleted partition's only one with the records, just as a
+            // Keep a possibly incomplete replica if no other replica has the deleted partition's records, just as a
             // live partition keeps its last known leader.
             ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
@@ -281,8 +281,9 @@ fn withdraw_replicas(
     }
 }
 
-/// The registering broker's own limit on the topic's durability: its `log.durability`, or `Flushed` (no
-/// limit) if a dynamic setting takes precedence.
+/// Returns the highest durability that the registering broker allows for the topic. This is the broker's
+/// `log.durability`, unless a dynamic setting overrides it. Then the broker imposes no limit, and the result is
+/// `Flushed`.
 fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
     let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
         || image.cluster_setting(node::LOG_DURABILITY).is_some();

@@ -15,8 +15,8 @@ impl Controllers {
     /// Returns an error message if a controller prevents this feature level from being finalized. A controller that
     /// does not respond is judged by its stored registration.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
-        // Kafka's features add no metadata record, so a controller with unknown features can replay
-        // the log at any of their levels.
+        // Only `raftsman.metadata.version` adds record types. Any level of Kafka's own features is therefore safe, even
+        // for a controller whose supported features are unknown.
         let is_safe_for_all = level <= image.feature_level(feature) || feature != features::RAFTSMAN_METADATA_VERSION;
         self.0.iter().find_map(|(id, reported)| match reported.as_ref().or(image.controllers.get(id)) {
             Some(supported) if !supported.is_empty() => {

@@ -21,8 +21,8 @@ impl<R> Decision<R> {
     }
 }
 
-/// The size at which a draft starts a new entry. Together with the records of earlier decisions in the
-/// same entry, an entry stays within 256 KiB.
+/// The size at which a draft starts a new entry. The limit leaves space for earlier decisions that share the entry, so
+/// that the entry stays within 256 KiB.
 const DRAFT_BYTES: usize = 160 * 1024;
 
 /// The entry size limit that applies instead of `DRAFT_BYTES` to the changes of one topic, which should be atomic. It

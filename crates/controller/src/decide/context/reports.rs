@@ -4,7 +4,7 @@ use std::time::Duration;
 use raftsman_metadata::{Generations, LogSummary};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-/// What brokers have told the active controller in their heartbeats, beyond what the metadata has.
+/// What the active controller knows about brokers in addition to the metadata, mostly from their heartbeats.
 pub trait BrokerReports {
     /// Returns what a broker has reported about its log of a partition. Logs are reported only for leaderless
     /// partitions.

@@ -16,8 +16,8 @@ pub struct ClusterSettings {
     pub auto_leader_rebalance: bool,
     /// The delay before leadership returns to a preferred replica, after its broker has returned or it has rejoined the
     /// ISR. Kafka instead checks every `leader.imbalance.check.interval.seconds` (5 minutes). The default equals
-    /// librdkafka's `reconnect.backoff.max.ms`, because such a client may take that long to reconnect to a broker that
-    /// was down, and could not reach the new leader before then.
+    /// librdkafka's `reconnect.backoff.max.ms`: a librdkafka client may take that long to reconnect to a broker that
+    /// was down, and until then could not reach a leader on that broker.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
     /// Whether this node's file system is case-insensitive. The brokers' file systems are assumed to be alike.

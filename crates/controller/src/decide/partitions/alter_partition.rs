@@ -11,8 +11,8 @@ use super::election::{Election, Target, change_between, is_directory_offline};
 use super::reassignment::maybe_complete_reassignment;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 
-/// Limits the records that one request writes to raise leader epochs above the epochs in the sender's logs. Each record
-/// raises an epoch by only one, because older releases cannot replay more. A replica that needs a higher epoch sends
+/// The maximum number of leader epoch bumps that one request writes (see `PartitionIsr::log_epoch`). Each bump needs
+/// its own record, because older releases can replay only an increase by one. A replica that needs a higher epoch sends
 /// another request.
 const MAX_EPOCH_RECORDS: usize = 10_000;
 

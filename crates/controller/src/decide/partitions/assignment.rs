@@ -1,4 +1,4 @@
-//! The replicas and the first state of new partitions.
+//! Validates the replica assignments of new partitions, and builds their initial state.
 
 use std::sync::Arc;
 
@@ -18,8 +18,8 @@ const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 /// The maximum number of replicas of a partition. Kafka stores the number in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
-/// Checks the size of what a request adds to a topic. `partition_budget` is the number of partitions that the
-/// request may still create.
+/// Checks that the partitions and replicas that a request adds to a topic are within the limits. `partition_budget` is
+/// the number of partitions that the request may still create.
 pub(in crate::decide) fn check_limits(
     partitions: usize,
     replication_factor: usize,

@@ -23,7 +23,8 @@ use crate::decide::context::{Decision, DecisionContext, Draft};
 /// The maximum number of partitions that one broker sends, and receives, concurrently. The moves share the broker's
 /// throttle, so too many would never catch up with their producers.
 pub const MAX_MOVES_PER_BROKER: usize = 10;
-/// The limit for the largest clusters. With the longest topic names, `balancer.moves` still fits a protocol string.
+/// The maximum number of concurrent moves in a cluster of any size. At this limit, the value of `balancer.moves` still
+/// fits into a Kafka protocol string, even with the longest topic names.
 const MAX_CONCURRENT_MOVES: usize = 120;
 
 /// The maximum number of partitions that the balancer moves concurrently in this cluster.
@@ -53,7 +54,7 @@ impl Transfers {
     }
 }
 
-/// A partition that the balancer wants on other brokers.
+/// A partition reassignment that the balancer has planned.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProposedMove {
     pub at: TopicIdPartition,
@@ -67,7 +68,7 @@ pub struct ProposedMove {
 pub struct LoadFigures {
     /// The size of one replica of each partition.
     pub bytes: BTreeMap<TopicIdPartition, u64>,
-    /// How full the disks of each broker are, and how many bytes of that are replicas.
+    /// Each broker's disk usage, and the total size of its replicas in bytes.
     pub disks: BTreeMap<BrokerId, (Space, u64)>,
 }
 
@@ -143,9 +144,9 @@ pub fn moves_under_way(image: &MetadataImage) -> usize {
     image.balancer().moves.iter().filter(|at| moving_state(image, at).is_some()).count()
 }
 
-/// The balancer settings in this controller's server.properties that are not yet dynamic cluster
-/// settings, if the balancer is enabled. Unless these become dynamic, brokers do not know the throttle
-/// rate, and the next active controller might use different values.
+/// Returns the balancer settings from this controller's server.properties that have yet to be stored as dynamic cluster
+/// settings. Empty if the balancer is disabled. Storing them tells brokers the throttle rate, and makes the next active
+/// controller use the same values.
 pub fn settings_to_adopt<'a>(
     image: &'a MetadataImage,
     file: &'a StaticSettings,
@@ -189,8 +190,8 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     draft.finish(())
 }
 
-/// Starts a move if the partition is unchanged since planning. Returns the partition unless the move
-/// has completed immediately, as it does if only the replica order changes.
+/// Starts a move if the partition is unchanged since planning. Returns the partition if its move is now in progress. A
+/// move that only reorders the replicas completes immediately, and returns `None`.
 fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMove) -> Option<TopicPartition> {
     let image = draft.image();
     let topic = image.topic(proposal.at.topic_id)?.clone();
@@ -233,7 +234,7 @@ fn set_throttled_replicas(draft: &mut Draft, at: &TopicPartition, sending: &[Bro
     for (side, replicas) in [(ThrottledSide::Leader, sending), (ThrottledSide::Follower, receiving)] {
         let key = side.replicas().name();
         let before = draft.image().config(&resource, key).cloned().unwrap_or_default();
-        // An administrator has throttled all replicas.
+        // Keep a wildcard, with which an administrator has throttled all replicas.
         if before.trim() == "*" {
             continue;
         }

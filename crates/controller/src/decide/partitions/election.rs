@@ -1,5 +1,5 @@
-//! Decides a partition's leader, ISR and eligible leader replicas (KIP-966). `outage` continues an
-//! election in which no in-sync replica can lead.
+//! Decides a partition's leader, ISR and eligible leader replicas (KIP-966). If no in-sync replica can lead, the
+//! election continues in the module `outage`.
 
 use std::sync::Arc;
 
@@ -104,8 +104,7 @@ impl Election<'_> {
             after.last_known_leader = None;
             return false;
         }
-        // No member of the ISR can lead. All members have every committed record, so they become
-        // eligible.
+        // No member of the ISR can lead. All members have every committed record, so they move to the ELR.
         let outage = Outage::new(self, topic, partition, before, wanted);
         let is_eligible = |id: &BrokerId| after.isr.contains(id) || after.elr.contains(id);
         after.elr =

@@ -66,7 +66,7 @@ const CASE: Case<'_> = Case {
     recovering: false,
 };
 
-/// All brokers have reported the same log. The transcripts compare different ones.
+/// Broker reports in which all logs are equal. Elections with different logs are tested in `tests/transcripts`.
 struct EqualLogs;
 
 impl BrokerReports for EqualLogs {

@@ -90,9 +90,9 @@ impl<'a> Outage<'a> {
         leader.map(|leader| Elected { leader, is_unclean: true })
     }
 
-    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. If its log is known
-    /// to lack committed records, it is returned only if a replica with those records is available to be elected
-    /// instead.
+    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. A last known leader
+    /// that provably lacks committed records is returned only if a replica with those records can serve, because
+    /// `best_of_trusted` then elects that replica instead.
     fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let id = leaderless.last_known_leader?;
         if !leaderless.elr.is_empty() || !self.can_serve(id) {
@@ -163,8 +163,9 @@ impl<'a> Outage<'a> {
         })
     }
 
-    /// Whether an automatic unclean election waits for an original replica that is absent, because the
-    /// candidates may be stale or nearly empty. `awaited` has the ELR and the last known leader.
+    /// Whether an automatic unclean election should wait for an absent replica, because the candidates may be stale or
+    /// nearly empty. Replicas that a reassignment is adding are not waited for. `awaited` holds the ELR members and the
+    /// last known leader.
     fn awaits_absent_replica(
         &self,
         leaderless: &PartitionImage,

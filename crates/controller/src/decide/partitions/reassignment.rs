@@ -1,7 +1,8 @@
-//! Partitions that move to other brokers (KIP-455).
+//! Starts, completes and cancels partition reassignments (KIP-455), also called moves.
 //!
 //! A move first adds the new replicas. When they are in sync, the same ISR change removes the old ones. Until then the
-//! partition has all of them, so it never has fewer replicas in sync than before, and the move can be cancelled.
+//! partition has both the old and the new replicas, so its ISR does not shrink because of the move, and the move can be
+//! cancelled.
 
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, DirectoryId};

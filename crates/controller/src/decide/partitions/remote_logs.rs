@@ -1,5 +1,5 @@
 //! Handles a leader's request to update the metadata that points to its partitions' remote logs. An uploaded object
-//! becomes visible only once the metadata refers to it, so these checks are the only fencing of stale leaders' writes
+//! becomes visible only once the metadata refers to it, so only the checks in this module fence a stale leader's writes
 //! to object storage.
 
 use std::cmp::Ordering;

@@ -25,7 +25,7 @@ pub(in crate::raft) fn seal(key: &[u8], value: &[u8]) -> Vec<u8> {
     sealed
 }
 
-/// Checks a value and removes the checksum.
+/// Verifies a value's checksum, and returns the value without the checksum.
 pub(in crate::raft) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> io::Result<&'a [u8]> {
     let corrupt_value = || corrupt(format_args!("value of {:?}", String::from_utf8_lossy(key)));
     let (crc, value) = sealed.split_first_chunk::<4>().ok_or_else(corrupt_value)?;
@@ -79,7 +79,7 @@ pub(in crate::raft) struct Chunk<'a> {
     pub piece: &'a [u8],
 }
 
-/// Reads a chunk and checks that it is the expected one.
+/// Parses a chunk, and verifies its checksum, its log index and its chunk number.
 pub(in crate::raft) fn unseal_chunk(index: u64, number: u16, value: &[u8]) -> io::Result<Chunk<'_>> {
     let corrupt_value = |how: &str| corrupt(format_args!("part {number} of log entry {index} {how}"));
     if value.len() < CHUNK_HEADER_BYTES {

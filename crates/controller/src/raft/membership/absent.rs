@@ -29,7 +29,7 @@ impl Quorum {
         }
     }
 
-    /// Logs an error while former members of this re-formed quorum keep running.
+    /// Logs an error while controllers that were left out when this quorum was re-formed are still running.
     pub(super) fn log_former_members(&self, log: &mut WaitLog, elapsed: Duration) {
         let named: Vec<String> = self.verification.former_members.lock().iter().map(name).collect();
         if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {

@@ -10,7 +10,8 @@ use crate::decide::Controllers;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::description::Description;
 
-/// Requests are retried, because a cached connection may be stale and a busy controller may respond late.
+/// How many times a controller is asked for its features. Retries are needed, because a cached connection may be stale
+/// and a busy controller may respond late.
 const ATTEMPTS: usize = 3;
 /// How many times a controller is asked for its features and initial users during cluster formation. It is higher than
 /// `ATTEMPTS`, because a new cluster collects them only once.

@@ -1,10 +1,11 @@
 //! How a controller with an empty log becomes part of a cluster.
 //!
-//! The controller asks the other controllers to describe themselves. If one belongs to a cluster, it joins: the leader
-//! adds it as a learner, and makes it a voter if its `node.id` is listed. If a majority of the listed voters has empty
-//! logs, the one with the lowest id forms the cluster. Two candidates that see different majorities must not form two
-//! clusters. So every voter with an empty log promises itself to one candidate and keeps the promise across restarts. A
-//! candidate initializes the cluster only with a majority of promises, its own being the last.
+//! The controller asks the other controllers to describe themselves. If one of them belongs to a cluster, this
+//! controller joins that cluster: the leader adds it as a learner, and makes it a voter if its `node.id` is in
+//! `controller.quorum.voters`. If a majority of the listed voters has empty logs, the one with the lowest id forms the
+//! cluster. Two candidates that see different majorities must not form two clusters. So every voter with an empty log
+//! promises itself to one candidate and keeps the promise across restarts. A candidate initializes the cluster only
+//! with promises from a majority, and makes its own promise last.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -33,7 +34,7 @@ const REJECTED_FOR: Duration = Duration::from_secs(5);
 /// How long a controller waits for a cluster before it logs the reason for waiting.
 const LOG_AFTER: Duration = Duration::from_secs(1);
 
-/// What a controller that looks for a cluster remembers between two attempts.
+/// The state that a controller keeps between its attempts to join or form a cluster.
 #[derive(Debug)]
 pub(super) struct Search {
     majority: Majority,
@@ -74,8 +75,8 @@ impl Search {
 struct LastingError(Option<Instant>);
 
 impl LastingError {
-    /// Records the current problem, or `None` if there is none. Returns it as an error once every call for
-    /// [`REJECTED_FOR`] has reported a problem.
+    /// Records whether there is a problem now. Returns `reason` as an error once problems have been reported without
+    /// interruption for [`REJECTED_FOR`].
     fn check(&mut self, reason: Option<String>) -> Result<(), String> {
         let Some(reason) = reason else {
             self.0 = None;

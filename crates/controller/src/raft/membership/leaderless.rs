@@ -46,7 +46,7 @@ impl Quorum {
                     has_compared = true;
                     self.compare_lists().await;
                 }
-                // Also poll: when a leader is partitioned from its majority, no metric changes except the time since
+                // Also poll: when a leader is partitioned from the majority, no metric changes except the time since
                 // the last response.
                 tokio::select! {
                     changed = metrics.changed() => if changed.is_err() { return },

@@ -1,11 +1,11 @@
 //! Which controllers belong to the quorum.
 //!
-//! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the
-//! leader, `changes` keeps the members as configured, by the rules of `voter_sets`, and `voters`
-//! changes them by request.
-//! `features` asks the members what they support. `wait_reason` and `leaderless` tell the operator
-//! why there is no cluster or no leader, and `absent` finds configured controllers that are not in it.
-//! `rejoin` brings back a member that the quorum has dropped, and `reform` replaces a lost quorum.
+//! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the leader, `changes`
+//! keeps the membership in line with the configuration, using the rules in `voter_sets`, and `voters` handles requests
+//! to add or remove a voter. `features` collects the feature levels that the members support. `wait_reason` and
+//! `leaderless` tell the operator why there is no cluster or no leader, and `absent` finds configured controllers that
+//! are not in the quorum. `rejoin` brings back a member that the quorum has dropped, and `reform` replaces a lost
+//! quorum.
 
 mod absent;
 pub(super) mod changes;

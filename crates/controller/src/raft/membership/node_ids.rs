@@ -33,9 +33,9 @@ pub(super) fn find_node_id_conflict(
     ))
 }
 
-/// Returns the stale voters, whose `node.id` belongs to another voter that is alive. A node that started with a copied
-/// ID leaves such a voter behind when its ID is corrected. A stale voter never votes, but increases the size of a
-/// majority.
+/// Returns the stale voters: those that do not respond, and share their `node.id` with a voter that does. A node that
+/// started with another node's `node.id` leaves a stale voter behind when its ID is corrected. A stale voter never
+/// votes, but increases the size of a majority.
 pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet<RaftId>) -> BTreeSet<RaftId> {
     let has_live_duplicate = |id: &RaftId, node_id: &BrokerId| {
         voters.iter().any(|(other, n)| other != id && n == node_id && alive.contains(other))
@@ -45,8 +45,8 @@ pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet
 }
 
 /// Returns the voters that are not in `controller.quorum.voters`. A configured list applies only if it names a majority
-/// of the voters, and every controller in it is a voter, responds and has the same list. A list that was changed on
-/// only some nodes therefore has no effect.
+/// of the voters. In addition, every controller in the list must be a voter, must respond, and must have the same list.
+/// A list that was changed on only some nodes therefore has no effect.
 pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Description]) -> BTreeSet<RaftId> {
     let votes = |response: &&Description| voters.get(&response.raft_id) == Some(&response.node.node_id);
     let is_agreed = |list: &BTreeSet<BrokerId>| {

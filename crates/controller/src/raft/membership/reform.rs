@@ -45,7 +45,7 @@ impl LastState {
 }
 
 impl StoppedController {
-    /// Makes this controller the only voter. Former members that reach the new quorum stop.
+    /// Makes this controller the only voter. A former member stops when it contacts the re-formed quorum.
     ///
     /// # Errors
     /// The store cannot be read or written. The store is then either unchanged or completely re-formed.

@@ -43,8 +43,8 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // Promote the learner only if the change can be committed now. If the node restarted with its original disk,
-        // the learner would be gone, but an uncommitted change would still need the learner's acknowledgement.
+        // Promote the learner only if the change can be committed now. An uncommitted change needs the learner's
+        // acknowledgement, and the learner disappears if its node restarts with the original disk.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))

@@ -1,4 +1,4 @@
-//! Changes the voters by request (KIP-853), in a quorum whose voters are not given by
+//! Adds and removes voters on request (KIP-853). This works only in a dynamic quorum, whose voters are not fixed by
 //! `controller.quorum.voters`.
 //!
 //! Only one change runs at a time, and no change may leave the quorum without a responsive majority. A change needs a

@@ -39,8 +39,8 @@ use address_book::AddressBook;
 use contacts::Contacts;
 use peers::{Peers, channel, client};
 
-/// The pause before an unreachable member is tried again. With openraft's 500 ms a restarted member
-/// would lag behind.
+/// The pause before an unreachable member is tried again. With openraft's default of 500 ms, a restarted member would
+/// take longer to catch up.
 const RETRY: Duration = Duration::from_millis(50);
 
 /// An append of at least this size may take up to `LARGE_APPEND_TIMEOUT` instead of one heartbeat interval.

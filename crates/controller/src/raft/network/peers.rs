@@ -11,8 +11,8 @@ use tonic::transport::Channel;
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// How long a new connection must stay open before the peer is considered alive.
 const LIVENESS_WINDOW: Duration = Duration::from_millis(50);
-/// The size limit of a message between controllers: entries of 256 KiB or a part of a snapshot,
-/// with some overhead.
+/// The size limit of a message between controllers. Log entries and snapshot chunks normally have at most 256 KiB, but
+/// an entry with a large change of one topic can reach 6 MiB.
 pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// A channel that connects when it is first used.
@@ -25,7 +25,7 @@ pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
     RaftClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// Connections for everything but Raft's appends and snapshots, one per address.
+/// Cached connections to other controllers, one per address. Raft's appends and snapshots use separate connections.
 #[derive(Debug)]
 pub(in crate::raft) struct Peers {
     pub(super) security: Security,
@@ -72,8 +72,8 @@ pub(crate) enum Dial {
 /// Connects to an address to check whether its process is alive. Skips TLS and authentication, because a node that
 /// rejects them is alive, too.
 ///
-/// For a process that is being killed, the kernel still accepts connections until the listener is
-/// closed, and then resets them. So a new connection is watched for a moment.
+/// For a process that is being killed, the kernel still accepts connections until the listener is closed, and then
+/// resets them. A new connection therefore has to stay open for `LIVENESS_WINDOW`.
 pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
     match tokio::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(connection)) => watch(connection).await,
@@ -108,7 +108,7 @@ mod tests {
         // Only the kernel accepts the connection. That is enough for a process that is stopped or
         // busy.
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Connected);
-        // The same, but then the listener is closed with its connections.
+        // Dial again, but this time the listener and its connections are closed right after the accept.
         let (dialled, ()) = tokio::join!(dial("127.0.0.1", port, timeout), async {
             let (_connection, _) = listener.accept().await.unwrap();
             let (_connection, _) = listener.accept().await.unwrap();

@@ -2,11 +2,11 @@
 //!
 //! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a follower waits for the
 //! lease and its own timeout. So every member keeps a stream open to the leader. If the stream breaks and a new
-//! connection fails, the leader is dead. The surviving members then tell each other how long their logs are. Each calls
-//! one election, because a candidate's own vote stops it from honoring the dead leader's lease. After that only the
-//! member with the best log repeats the election until there is a leader. If all repeated it, one with a shorter log
-//! and a higher id would keep winning against the best one. A report by another member alone starts no election,
-//! because the leader may be alive.
+//! connection fails, the leader is dead. The surviving members then tell each other how long their logs are. Each voter
+//! starts one election, because voting for itself stops a voter from honoring the dead leader's lease. After that only
+//! the member with the best log repeats the election until there is a leader. If all voters repeated it, a voter with a
+//! shorter log and a higher id would keep overriding the best candidate. A report by another member alone starts no
+//! election, because the leader may be alive.
 //!
 //! A leader whose node is demoted is replaced in the same way, because openraft cannot transfer a leadership.
 //!
@@ -46,7 +46,7 @@ const REOPEN: Duration = Duration::from_millis(20);
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
-/// The time between attempts to replace a demoted leader. Each may interrupt its leadership.
+/// The time between attempts to replace a demoted leader. Each attempt may interrupt that leader's leadership.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The role of a surviving member while the leader is replaced.
@@ -234,10 +234,10 @@ impl Quorum {
         }
     }
 
-    /// Repeats the election with a growing backoff. Repeating it before the previous votes are flushed would cancel the
-    /// previous election and give all members more to write. The length of a round is estimated from the time that this
-    /// member needs to flush its own vote: after that flush, the other members flush their votes, and then this member
-    /// flushes again as the leader.
+    /// Repeats the election with a growing backoff. A new election before the previous votes are flushed would cancel
+    /// the previous election, and add more flushes on every member. The length of a round is estimated from the time
+    /// that this member needs to flush its own vote: after that flush, the other members flush their votes, and then
+    /// this member flushes again as the leader.
     async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let deadline = Instant::now() + round_timeout;

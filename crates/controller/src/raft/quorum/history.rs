@@ -1,7 +1,7 @@
-//! Compares the histories of two members.
+//! Compares the log histories of two members.
 //!
-//! Histories diverge if a voter is rolled back, and forms a majority with voters that never saw what
-//! it has forgotten. Raft assumes that this cannot happen, and would combine both histories.
+//! Histories diverge if a voter loses committed entries in a rollback, and then forms a majority with voters that never
+//! received those entries. Raft assumes that this cannot happen, and would combine both histories.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

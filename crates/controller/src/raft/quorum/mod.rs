@@ -1,4 +1,4 @@
-//! The running Raft of this controller: proposals, and the state that it reports.
+//! This controller's running Raft node: it takes proposals and reports the state of the quorum.
 //!
 //! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
 //! far apart, and `slow_voters` to slow disks. `description` asks other controllers about themselves.
@@ -195,7 +195,7 @@ impl Quorum {
             announced_leader: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
-            // Twice the election timeout, so that one slow disk does not end a leadership.
+            // Allow twice the election timeout, so that one slow disk does not end a leadership.
             quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
             unclean_elections: Counter::default(),
             leads_since: Mutex::new((0, Instant::now())),
@@ -277,7 +277,8 @@ impl Quorum {
 
     /// Sends heartbeats while this controller is the leader. openraft's own heartbeats would be too infrequent when its
     /// clock is slowed down. No heartbeats are sent while the store is stalled, so that the other voters elect a new
-    /// leader. This needs an explicit check, because Raft keeps running if it is not waiting for the stuck flush.
+    /// leader. The stall has to be checked explicitly, because a stuck flush blocks Raft only if Raft itself is waiting
+    /// for that flush.
     pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
         let mut metrics = self.metrics();
         while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {

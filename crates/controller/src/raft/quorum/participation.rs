@@ -102,7 +102,8 @@ impl Own<'_> {
         let (diverged, peers): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
         // A diverged history wins if a majority of the voters has diverged, or if its leader has at least as many
-        // voters as this controller's quorum. If this controller has a leader too, the other leader needs more voters.
+        // voters as this controller's quorum. If this controller has a leader too, the diverged quorum must have
+        // strictly more voters.
         let prevails = |other: &&&Description| {
             is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
@@ -152,7 +153,8 @@ impl Own<'_> {
         if peers.iter().any(|peer| claims_leadership(peer)) {
             return false;
         }
-        // Give absent voters time to start: one of them may be the only voter that knows that a log was rolled back.
+        // Give absent voters time to start, because an absent voter may hold the only evidence that a log was rolled
+        // back.
         self.has_waited || self.all_respond(&self.log, peers)
     }
 

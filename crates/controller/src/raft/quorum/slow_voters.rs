@@ -68,7 +68,8 @@ impl Quorum {
     }
 
     /// Whether a vote request is obsolete, because its candidate started a later election while Raft was busy flushing.
-    /// Waits for that flush. A slow voter that flushed a vote for every request would fall further and further behind.
+    /// This call returns only when Raft has finished that flush. Obsolete requests are skipped, because a slow voter
+    /// that flushed a vote for every request would fall further and further behind.
     pub(in crate::raft) async fn is_superseded(&self, vote: Vote) -> bool {
         *self.slow_voters.last_request.lock() = Some(vote);
         let is_running = self.raft.is_initialized().await.is_ok();

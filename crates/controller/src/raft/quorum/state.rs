@@ -1,4 +1,4 @@
-//! The leader and the members that this controller reports.
+//! This controller's view of the quorum's leader and members.
 
 use std::sync::Arc;
 
@@ -97,9 +97,9 @@ impl Quorum {
                 last_log_index: self.known_log_index(*id, &metrics),
             })
             .collect();
-        // Raft keeps a leader that is partitioned from the majority until it hears of a successor. That leader can
-        // commit nothing, but would still respond to heartbeats. Brokers on its side would then continue to lead
-        // partitions that have new leaders on the other side.
+        // In Raft, a leader that is partitioned from the majority stays the leader until it hears of a successor. Such
+        // a leader can commit nothing, but would still respond to brokers' heartbeats. Brokers on its side of the
+        // network partition would then continue to lead partitions that have new leaders on the other side.
         let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
         // Raft is blocked while its store is stalled, so its metrics, including the leadership, may be stale.
         let is_out = is_partitioned || *self.stalled.borrow();
@@ -118,7 +118,7 @@ impl Quorum {
         }
     }
 
-    /// When a member last responded and last had the whole log. Only the leader knows that.
+    /// Returns when a member last responded and when it was last caught up. Only the leader tracks these times.
     pub fn contact(&self, member: &Member) -> Contact {
         self.contacts.of(member.raft_id)
     }

@@ -23,7 +23,7 @@ use crate::raft::membership::voter_sets::awaits_promotion;
 use crate::raft::types::pace::real;
 use crate::raft::types::{LogId, QuorumNode, RaftId, Vote, format_address, vote_after};
 
-/// The shortest time between two flushes of the acknowledgements.
+/// The minimum interval between flushes of `Acknowledgements`, the table of each member's last acknowledged entry.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
 /// How long this controller waits at startup for the remaining voters once a majority has responded.
 const GRACE: Duration = Duration::from_millis(400);
@@ -239,7 +239,8 @@ impl Quorum {
         let knows_leader = |peer: &&&Description| peer.leader.as_ref().is_some_and(|(_, leader)| leader != node);
         let informed = peers.iter().filter(knows_leader).max_by_key(|peer| peer.log.leads);
         self.verification.leader_known_to.send_replace(informed.filter(|_| !own.has_leader).map(|it| (*it).clone()));
-        // After a restart of all voters, the one with the newest log need not wait for a timeout.
+        // After a restart of all voters, the voter with the newest log starts an election without waiting for the
+        // election timeout.
         let rank = |last_log_id, id| (last_log_id, std::cmp::Reverse(id));
         let mut voters = peers.iter().filter(|peer| own.log.voters.contains(&peer.raft_id));
         let is_best = voters.all(|it| rank(own.log.last_log_id, own.raft_id) > rank(it.log.last_log_id, it.raft_id));
@@ -253,7 +254,8 @@ impl Quorum {
     /// `None` to pass the request on, or a higher vote to reject it with if the leader must win another election first.
     ///
     /// # Errors
-    /// This controller stops, because the leader lacks its committed entries.
+    /// This controller is stopping, because the leader's log contradicts a locally committed entry, or because of an
+    /// earlier fatal error.
     pub(in crate::raft) async fn check_leader(
         &self,
         vote: Vote,
@@ -325,7 +327,7 @@ impl Quorum {
         }
     }
 
-    /// Stores the acknowledgements whenever they have changed.
+    /// Stores the table of each member's last acknowledged entry whenever the table changes.
     pub async fn keep_acknowledgements(self: Arc<Quorum>) {
         loop {
             self.acknowledgements.changed().await;

@@ -31,7 +31,7 @@ async fn written_files() -> Vec<(PathBuf, Vec<u8>)> {
     paths.filter(|path| path.is_file()).map(read).collect()
 }
 
-/// The file removed, truncated, and with flipped bits at places that hold data.
+/// Returns corrupt variants of a file: removed (`None`), truncated, or with flipped bits in nonzero bytes.
 fn corruptions(bytes: &[u8], places: usize) -> Vec<Option<Vec<u8>>> {
     let used: Vec<usize> = (0..bytes.len()).filter(|position| bytes[*position] != 0).collect();
     let mut all = vec![None];

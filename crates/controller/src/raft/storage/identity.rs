@@ -1,7 +1,6 @@
-//! Which member of Raft this controller is, and which cluster it is bound to. Both are stored
-//! beside the log, because they have to be lost together with it. A controller that lost its log
-//! has to rejoin as a new member; otherwise it would vote as if it still had the entries that it
-//! once acknowledged.
+//! This controller's Raft id, and the cluster that it is bound to. Both are kept in the same store as the log, so that
+//! a controller that loses its log also loses its identity. A controller that lost its log has to rejoin as a new
+//! member; otherwise it would vote as if it still had the entries that it once acknowledged.
 
 use std::io;
 use std::sync::Arc;
@@ -71,8 +70,8 @@ pub(super) fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io
     Ok(Some(message))
 }
 
-/// Makes an id that no member has had. The upper half is the `node.id`, so that ids sort like
-/// nodes; the lower half is random. 32 bits are enough, because a node rarely needs a new id.
+/// Generates a new Raft id. The upper half is the `node.id`, so that ids sort like nodes; the lower half is random. 32
+/// bits are enough, because a node rarely needs a new id.
 pub(super) fn generate_raft_id(node_id: BrokerId) -> RaftId {
     (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
 }

@@ -182,7 +182,7 @@ impl LogStore {
         LogStore { store, commit, snapshots: None }
     }
 
-    /// Makes the log purge entries only once a snapshot on the disk has them.
+    /// Delays the purging of log entries until a snapshot on disk covers them.
     pub(super) fn with_snapshots(self, snapshots: SnapshotProgress) -> LogStore {
         LogStore { snapshots: Some(snapshots), ..self }
     }

@@ -1,5 +1,5 @@
-//! The two halves of a power-cut test. `tests/power_cuts` runs them and cuts off the file
-//! system in between. Without its environment variables they do nothing.
+//! The writer and the reader of a power-cut test. `tests/power_cuts` runs both, and simulates a power failure in
+//! between. Ordinary test runs ignore them, because they need its environment variables.
 
 use std::fs::File;
 use std::io::Write;

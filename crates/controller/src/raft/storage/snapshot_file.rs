@@ -5,7 +5,8 @@
 //! Lengths and CRC have four bytes, big-endian. The same bytes are sent to controllers that are too
 //! far behind.
 //!
-//! Each snapshot is stored twice, because the log no longer has its entries.
+//! Each snapshot is stored twice, because a corrupt snapshot cannot be rebuilt once its entries are purged from the
+//! log.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -125,8 +126,8 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
 
 /// Tracks the last log index that a snapshot on disk covers, so that the log is never purged beyond that index.
 ///
-/// openraft purges a follower's log as soon as it has received a snapshot, while that is still being installed. A node
-/// killed in between would have neither the log nor the snapshot.
+/// openraft purges a follower's log as soon as a snapshot is received, while the snapshot is still being installed. A
+/// node killed in between would have neither the log nor the snapshot.
 #[derive(Debug, Clone)]
 pub(super) struct SnapshotProgress(Arc<watch::Sender<Result<Option<u64>, String>>>);
 
@@ -165,7 +166,7 @@ pub(super) struct SnapshotDirectory {
 }
 
 impl SnapshotDirectory {
-    /// Opens the directory, or creates it, and removes what an interrupted write left.
+    /// Opens or creates the directory, and removes the temporary files of interrupted writes.
     pub fn open(path: PathBuf) -> io::Result<SnapshotDirectory> {
         fs::create_dir_all(&path)?;
         let directory = SnapshotDirectory { path, progress: SnapshotProgress::new(None) };

@@ -33,7 +33,7 @@ impl StoppedController {
         self.0.identity.raft_id()
     }
 
-    /// Whether the controller has any of a cluster's metadata.
+    /// Whether the controller has a snapshot or any log entries.
     ///
     /// # Errors
     /// The store cannot be read.

@@ -112,8 +112,8 @@ mod tests {
         fs::read_dir(path).unwrap().count()
     }
 
-    /// Creates a store as a release that split entries into values of 8 KiB left it. Returns the
-    /// index after the last entry.
+    /// Creates a store in the format of earlier releases, which split entries into values of 8 KiB. Returns the index
+    /// after the last entry.
     fn old_store(path: &Path) -> u64 {
         let store = SledStore::open(path).unwrap();
         store.apply(vec![Write::Put(b"mvote".to_vec(), b"a vote".to_vec())]).unwrap();
@@ -123,8 +123,8 @@ mod tests {
             let bytes = entry_to_pb(&entry(index)).encode_to_vec();
             let values = seal_pieces(index, 1, &bytes, VALUE_BYTES_BEFORE - HEAD_BYTES).unwrap();
             for (value, number) in values.into_iter().zip(0..) {
-                // sled rewrites a page after ten changes. One more change than there are values
-                // fills it.
+                // sled rewrites a page only after ten changes. Write every eighth value twice, so that a rewrite
+                // happens when the page is full.
                 if number % 8 == 0 {
                     store.apply(vec![Write::Put(log_key(index, number), Vec::new())]).unwrap();
                 }

@@ -58,7 +58,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
         let commit = Arc::new(GroupCommit::start(store.clone()).unwrap());
         let snapshots = SnapshotDirectory::open(home.path().join("snapshots")).unwrap();
         let machine = StateMachine::open(snapshots, Arc::new(MetadataFeed::default())).unwrap();
-        // The suite purges entries that no snapshot has.
+        // Omit `with_snapshots`, because openraft's test suite purges entries that no snapshot covers.
         Ok((home, LogStore::new(store, commit), machine))
     }
 }
@@ -149,7 +149,7 @@ async fn what_an_interrupted_start_left_is_no_corruption() {
     assert_eq!(open(&home).log.get_log_state().await.unwrap().last_log_id, Some(log_id(1, 1)));
 }
 
-/// openraft purges a follower's log while the snapshot in its place is still being installed.
+/// openraft purges a follower's log while the snapshot that replaces the log is still being installed.
 #[tokio::test]
 async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     let (home, leader) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -172,8 +172,8 @@ pub(in crate::raft) fn append_reply_to_pb(reply: &AppendEntriesResponse<RaftId>)
     let result = match reply {
         AppendEntriesResponse::Success => Kind::Success(pb::Blank {}),
         AppendEntriesResponse::PartialSuccess(Some(upto)) => Kind::PartialSuccess(log_id_to_pb(upto)),
-        // The request had no effect. For the sender this is the same as a conflict: it has to send
-        // earlier entries.
+        // `PartialSuccess(None)` means that the request had no effect. Report it as a conflict, because in both cases
+        // the leader has to send earlier entries.
         AppendEntriesResponse::PartialSuccess(None) | AppendEntriesResponse::Conflict => Kind::Conflict(pb::Blank {}),
         AppendEntriesResponse::HigherVote(vote) => Kind::HigherVote(vote_to_pb(vote)),
     };

@@ -1,4 +1,4 @@
-//! The types with which openraft is used, their protobuf form (`convert`), and its clock (`pace`).
+//! The type configuration for openraft. `convert` has the protobuf conversions, and `pace` has openraft's clock.
 
 pub(super) mod convert;
 pub(super) mod pace;

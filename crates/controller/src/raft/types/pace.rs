@@ -6,7 +6,7 @@
 //! Controllers that are close to each other have pace 1, which is real time. A slow disk that the majority depends on
 //! raises the pace, too.
 //!
-//! The pace applies to the current thread. Raft has its own thread.
+//! The pace is thread-local, which works because Raft runs on a thread of its own.
 
 use std::cell::Cell;
 use std::ops::{Add, AddAssign, Sub, SubAssign};

@@ -138,7 +138,7 @@ impl Session {
         tokio::time::timeout(LIMIT, waiting).await.expect("the broker gets unfenced");
     }
 
-    /// Waits until the controller ends the session, which says that it is not active.
+    /// Waits until the controller ends the session with the status that it is not active.
     pub async fn until_closed(&mut self) {
         let waiting = async {
             loop {

@@ -152,7 +152,7 @@ async fn a_wiped_active_controller_comes_back_too() {
     quorum.nodes[lost].until("back", |h| h.metadata_version > 0 && h.voters == 3 && h.learners == 0).await;
 }
 
-/// Moves a node to another address; its own list says so, those of the others do not.
+/// Moves a node to another address. Only that node's own voter list has the new address.
 fn move_away(quorum: &mut Quorum, index: usize, wiped: bool) {
     quorum.nodes[index].stop();
     let lists: Vec<Voter> = quorum.config(index).voters;
@@ -176,8 +176,8 @@ async fn a_voter_moves_with_its_own_list_changed_alone() {
         move_away(&mut quorum, moved, wiped);
         let version = quorum.nodes[active].health().metadata_version;
         quorum.nodes[moved].until("back", |h| h.metadata_version >= version && h.voters == 3 && h.learners == 0).await;
-        // The two that are left need each other: the third one is gone, and the others' lists name
-        // the old address.
+        // Stop the third controller, so that a majority needs the moved controller. The other remaining controller's
+        // voter list still has the old address.
         quorum.nodes[third].stop();
         quorum.nodes[active].stop();
         let config = ControllerConfig { voters: lists, ..quorum.config(active) };
@@ -232,7 +232,7 @@ async fn a_single_controller_that_lost_its_log_says_so_and_stops() {
 #[tokio::test(flavor = "multi_thread")]
 async fn controllers_that_lost_their_logs_join_but_never_form_a_cluster() {
     let mut quorum = Quorum::of(3);
-    // Two of three are a majority, but these were in a cluster before.
+    // Two of three controllers are a majority, but these two were in a cluster before, so they must not form a new one.
     for index in [0, 1] {
         let config = ControllerConfig { earlier_life: Some("of before".into()), ..quorum.config(index) };
         quorum.nodes[index].try_start(config).unwrap();

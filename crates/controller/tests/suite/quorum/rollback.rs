@@ -1,4 +1,4 @@
-//! Restarts of a whole quorum, with and without metadata directories that went back in time.
+//! Restarts of a whole quorum, with and without metadata directories that were restored from older snapshots.
 
 use std::process::Command;
 
@@ -81,7 +81,7 @@ async fn two_outdated_voters_elect_the_newest_log() {
     }
 }
 
-/// The election needs addresses that only a leader can record.
+/// Electing a leader needs the voters' new addresses, but only a leader can record them in the membership.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dynamic_quorum_restarts_at_new_addresses() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;

@@ -66,7 +66,7 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
     for index in 0..3 {
         quorum.start(index);
         let node = &quorum.nodes[index];
-        // Half of the unreserved connections.
+        // The untrusted client gets 24 connections, which is half of the unreserved ones.
         untrusted_clients.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
     }
     let active = quorum.until_whole().await;

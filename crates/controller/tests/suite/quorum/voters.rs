@@ -72,7 +72,7 @@ async fn one_and_observers(joins_as_voter: bool) -> [Node; 3] {
     let bootstrap_servers = vec![(nodes[0].host.clone(), nodes[0].port)];
     for node in &mut nodes {
         let bootstrap_servers = bootstrap_servers.clone();
-        // A node that names nobody else lists itself.
+        // Node 1 forms the cluster alone, so its voter list names only itself.
         let own = Voter { node_id: node.id, host: node.host.clone(), port: node.port };
         let voters = if node.id.0 == 1 { vec![own] } else { Vec::new() };
         node.try_start(ControllerConfig { voters, bootstrap_servers, joins_as_voter, ..node.config() }).unwrap();
@@ -159,7 +159,7 @@ async fn a_voter_tells_the_others_its_new_address() {
     for node in [&first, &second, &third] {
         until_known(node, &third).await;
     }
-    // Nothing can be committed now unless the first one reaches the third.
+    // Without the second voter, nothing can be committed unless the first voter reaches the third.
     second.stop();
     assert_eq!(remove(&[&first, &third], &second).await, DONE);
     until_voters(&[&first, &third], 2, 1).await;

@@ -176,7 +176,8 @@ impl World {
     }
 }
 
-/// The `start`th start of a broker, after an unclean stop, on one machine and one disk.
+/// The registration for start number `start` of a broker. Every start follows an unclean shutdown, on the same machine
+/// and disk.
 pub fn registration(broker: i32, start: u8) -> RegisterBroker {
     RegisterBroker {
         broker: BrokerId(broker),

@@ -67,7 +67,7 @@ fn change(change: &PartitionChange) -> String {
     line
 }
 
-/// `image` is the one after the record.
+/// Formats a record as one line. `image` is the metadata after the record was applied.
 pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
     match record {
         MetadataRecord::RegisterBroker(b) if !b.offline_directories.is_empty() => {

@@ -58,7 +58,7 @@ impl<'a> LinkChange<'a> {
         }
     }
 
-    /// The state in which a topic starts to be copied.
+    /// The initial state of a mirror topic: `Promoting` if the whole link is being promoted, otherwise `Following`.
     pub fn first_state(&self) -> LinkState {
         if self.link.state == LinkState::Promoting { LinkState::Promoting } else { LinkState::Following }
     }

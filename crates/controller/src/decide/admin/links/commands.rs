@@ -187,8 +187,9 @@ impl LinkChange<'_> {
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
             (LinkAction::Resume, _) if !before.state.is_writable() => {
-                // `resume --force` lets the mirror continue although it has missed source records. For a topic named
-                // with `--topic`, this needs no stored failure, because `describe` can show one before it is stored.
+                // `resume --force` lets the mirror continue although it has missed source records. A topic named with
+                // `--topic` accepts gaps even if no gap is recorded in the metadata yet, because `describe` can show a
+                // gap before it is recorded.
                 let is_gap =
                     |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
                 mirror.accepts_gaps = request.force

@@ -34,7 +34,8 @@ impl LinkChange<'_> {
     }
 }
 
-/// Adds literal names to a pattern. The names come first, so that flags in the present pattern do not apply to them.
+/// Adds literal names to a regular expression, as alternatives. The names come first, so that the existing expression's
+/// flags, such as `(?i)`, do not apply to them.
 fn add_names(pattern: &mut String, names: &[Str]) -> Result<(), RequestError> {
     let too_many = |why: String| invalid(format!("The names cannot be added: {why}. Give `create` a shorter pattern."));
     if names.iter().any(|name| name.is_empty()) {

@@ -41,8 +41,8 @@ impl LinkChange<'_> {
     }
 
     fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
-        // If a failover interrupts an adoption or a rewind, records beyond the stored ends did not come
-        // from the source, so the new ends are capped.
+        // Cap the reported end offsets at those in `mirror.ends`. If a failover interrupts an adoption or a rewind, the
+        // records beyond those offsets did not come from the source.
         let limit = |index: usize| match mirror.ends.get(index) {
             _ if mirror.ends.is_empty() => Offset::MAX,
             end => end.map_or(0, |end| end.offset),

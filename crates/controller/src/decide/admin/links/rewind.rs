@@ -1,7 +1,7 @@
 //! `rewind`: makes writable topics follow the source again, from where the two clusters diverged.
 //!
-//! Every promotion and failover records its log ends in the cluster that became writable. Both clusters
-//! have the same records up to the ends of the latest promotion or failover.
+//! A promotion or failover stores the topic's log end offsets in the cluster where the topic became writable. Both
+//! clusters have the same records up to the offsets that the latest promotion or failover stored.
 
 use raftsman_metadata::{
     ConfigResource, LinkState, Mirror, MirrorEnd, MirrorOffsets, NoteKind, Operation, RemoteLogUse, TopicImage,
@@ -46,7 +46,7 @@ impl LinkChange<'_> {
             self.draft.may_split();
         }
         // Rewinding a whole link after a failover makes the link follow the source again, even if no topic needed a
-        // rewind. The exception is a source that now mirrors topics of this cluster.
+        // rewind. This does not apply if the source cluster now mirrors topics of this cluster.
         let image = self.draft.image();
         let is_followed = |it: &SourceTopic| image.topic_ids.get(&*it.name) == Some(&TopicId(it.follows));
         let ends_drill = self.link.state == LinkState::FailedOver
@@ -136,7 +136,8 @@ impl LinkChange<'_> {
         there.into_iter().chain(here).max_by_key(|fork| (total(fork), fork.complete_at))
     }
 
-    /// Makes the topic read-only. It is replaced by a new copy if a truncation cannot make it match the source.
+    /// Starts a rewind by making the topic read-only. If truncation cannot make the topic match the source, the topic
+    /// is replaced by a new copy instead.
     fn stop_topic(
         &mut self,
         topic: &TopicImage,

@@ -21,8 +21,9 @@ use crate::decide::partitions::deleted;
 use crate::decide::partitions::reassignment::target_replicas;
 
 impl LinkChange<'_> {
-    /// Creates, adopts or updates the mirror of a source topic. Only a user's `create` adopts topics,
-    /// because adoption makes a writable topic read-only.
+    /// Creates or updates the mirror of a source topic. If the source topic is itself a promoted copy of a local topic,
+    /// the local topic is adopted as the mirror. Only a user's `create` command adopts topics, because adoption makes a
+    /// writable topic read-only.
     pub fn follow(&mut self, source: &SourceTopic, may_adopt: bool, rng: &mut impl Rng) {
         let existing = self.draft.image().topic_by_name(&source.name).cloned();
         let mirror = existing.as_ref().and_then(|topic| self.draft.image().mirrors.get(&topic.id)).cloned();
@@ -108,7 +109,8 @@ impl LinkChange<'_> {
         {
             return self.note(NoteKind::Topic, &source.name, message);
         }
-        // Set `needed_from`, so that each partition leader checks that its log still has the older records.
+        // Set `needed_from`, so that each partition leader checks that its log still has the source's records from
+        // before the promotion.
         if features::has_link_accounts(self.draft.image()) {
             offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
             let compacts_more = self.compacts_more(topic, source);
