@@ -1,18 +1,17 @@
 //! The rules of Kafka's coordinators, without I/O.
 //!
-//! A coordinator keeps its records in an internal topic. Each name (of a group, or a transactional
-//! id) belongs to one partition of it, and the leader of that partition is the name's coordinator.
-//! [`runtime`] has what all coordinators share: a [`Shard`](runtime::Shard) decides in memory,
-//! appends records, and responds when everything that the response depends on is committed. The
-//! rest is a [`Machine`](runtime::Machine):
+//! A coordinator keeps its records in an internal topic. Each group id or transactional id belongs to one partition of
+//! that topic, and the partition's leader is the id's coordinator. [`runtime`] has what all coordinators share: a
+//! [`Shard`](runtime::Shard) decides in memory, appends records, and responds when everything that the response depends
+//! on is committed. The logic specific to each coordinator is a [`Machine`](runtime::Machine):
 //!
 //! | machine | topic | coordinates |
 //! |---|---|---|
 //! | [`Groups`](groups::Groups) | `__consumer_offsets` | consumer groups of both protocols, and committed offsets |
 //! | [`Transactions`](transactions::Transactions) | `__transaction_state` | producers with a `transactional.id` |
-//! | [`ShareState`](share_state::ShareState) | `__share_group_state` | what share groups have done with records |
+//! | [`ShareState`](share_state::ShareState) | `__share_group_state` | the delivery state of share partitions |
 //!
-//! [`share_partition`] is not a coordinator: the leader of a partition keeps it for each share
+//! [`share_partition`] is not a coordinator. It holds the delivery state that a partition's leader keeps for each share
 //! group that reads the partition.
 //!
 //! Reading order: [`runtime::Machine`], [`runtime::Shard`], then [`groups`] or [`transactions`].

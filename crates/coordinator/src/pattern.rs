@@ -1,8 +1,9 @@
 use raftsman_metadata::NamePattern;
 use regex::bytes::{Regex, RegexBuilder};
 
-/// A client's regular expression, which has to match a whole name. Its syntax is RE2's. An expression that RE2 rejects
-/// is parsed in the syntax of the crate `regex`, which clients and stored subscriptions of earlier versions may use.
+/// A client's regular expression, which has to match a whole name. Its syntax is RE2's. If RE2 rejects an expression,
+/// the syntax of the `regex` crate is tried, because earlier releases accepted that syntax and clients or stored
+/// subscriptions may still use it.
 #[derive(Debug, Clone)]
 pub struct ClientPattern(Syntax);
 
@@ -72,7 +73,8 @@ mod tests {
 
     #[test]
     fn what_re2_rejects_keeps_its_earlier_meaning() {
-        // The pattern, a name that matches, and one that does not. RE2 decides the last one.
+        // Each case has a pattern, a name that matches, and a name that does not. The last pattern is valid in RE2, so
+        // RE2's meaning applies.
         let cases = [("t.*+", "t1", "at"), (r"t\u0041?", "tA", "tB"), ("(?x)t 1", "t1", "t"), ("[a&&b]", "a", "c")];
         for compile in [ClientPattern::of_topics, ClientPattern::of_ids] {
             for (pattern, matching, other) in cases {

@@ -1,12 +1,11 @@
 //! Who may commit offsets, for all kinds of groups.
 //!
-//! Most clients name topics, and do not give their ids. After a topic was deleted and created
-//! again, a member may therefore commit its position in the earlier topic, and the group would skip
-//! that many records of the new one. Such an offset is *outdated*. It is acknowledged, because
-//! after an error clients would repeat it, but not stored. If the group has no offset in the new
-//! topic, 0 is stored instead: the member may be reading the new topic already, and
-//! `auto.offset.reset=latest` would skip the rest when it gets the partition again. In a
-//! transaction an outdated offset is rejected, so that the transaction is aborted.
+//! Most clients commit offsets by topic name, without the topic id. After a topic is deleted and recreated, a member
+//! may therefore commit its position in the deleted topic, and the group would skip that many records of the new topic.
+//! Such an offset is *outdated*. An outdated offset is not stored, but the commit succeeds, because clients would retry
+//! it after an error. If the group has no offset for the new topic, offset 0 is stored instead: the member may be
+//! reading the new topic already, and `auto.offset.reset=latest` would skip the remaining records when the partition is
+//! reassigned. In a transaction, an outdated offset is rejected, so that the transaction is aborted.
 //!
 //! Classic groups are exempt. Their members keep their partitions and reset their positions
 //! themselves, so a valid offset cannot be told from an outdated one.
@@ -53,7 +52,8 @@ impl Groups {
     }
 
     /// Handles a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them (KIP-447). Unlike
-    /// other commits, these may come while the members wait for a new assignment, and do not renew a session.
+    /// OffsetCommit, the request is accepted while the members wait for a new assignment, and does not renew the
+    /// member's session.
     pub(super) fn commit_in_transaction(
         &mut self,
         ctx: &mut EventContext<'_>,

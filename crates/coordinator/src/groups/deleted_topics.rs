@@ -75,8 +75,8 @@ impl DeletedTopics {
         self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
     }
 
-    /// The partitions of deleted topics that a member still holds, by topic name. If a topic's
-    /// name is unknown, all names that the member subscribes to are used.
+    /// The partitions of deleted topics that a member still owns, as (topic name, partition) pairs. If a deleted
+    /// topic's name is no longer known, its partitions are listed under every topic name that the member subscribes to.
     pub fn held_by(&self, member: &consumer::Member, image: &MetadataImage) -> BTreeSet<(Str, i32)> {
         let topics = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut held = BTreeSet::new();
@@ -106,7 +106,7 @@ impl DeletedTopics {
     }
 }
 
-/// The names that a member subscribes to, with those that its pattern matches now.
+/// The topic names that a member subscribes to, including the topics that its regular expression currently matches.
 fn subscribed_names(member: &consumer::Member, image: &MetadataImage) -> Vec<Str> {
     let named = member.subscription.iter().flat_map(|subscription| &subscription.subscribed_topic_names);
     let mut names: Vec<Str> = named.cloned().collect();

@@ -1,9 +1,9 @@
 //! Groups and the offsets committed for them: the state machine behind `__consumer_offsets`.
 //!
 //! Members of a [`classic`] group divide the partitions themselves. Only the resulting generation is stored; sessions
-//! and the current rebalance are in memory. Of [`consumer`] groups (KIP-848), [`share`] groups (KIP-932) and
-//! [`streams`] groups (KIP-1071) everything but timers is stored. Functions in `offsets` read the state and decide
-//! records; none changes it.
+//! and the current rebalance are in memory. For [`consumer`] groups (KIP-848), [`share`] groups (KIP-932) and
+//! [`streams`] groups (KIP-1071), all members and assignments are stored, but timers are not. Functions in `offsets`
+//! read the state and return the records to write; they never modify the state.
 //!
 //! The modules for the group types depend on `config`, `state` and `request`, never the reverse.
 //!
@@ -87,9 +87,9 @@ pub enum Timer {
     Pending(Str),
     /// A deadline of a member of a consumer, share or streams group.
     Member(Str, Wait),
-    /// Starts a search for expired offsets, from the group that the timer names.
+    /// Starts a scan for expired offsets, beginning at the group id under which the timer was set.
     Expiry,
-    /// Retries a write about deleted topics that the log has rejected.
+    /// Retries a group's cleanup after a topic deletion, because the log rejected the cleanup's records.
     DeletedTopics,
 }
 

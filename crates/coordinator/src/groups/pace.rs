@@ -1,9 +1,9 @@
 //! How often members of consumer, share and streams groups send heartbeats.
 //!
-//! Members learn of changes only from the responses, so the interval is short while a group settles
-//! and grows afterwards. It must stay longer than a heartbeat takes: Kafka's clients spin while a
-//! response is overdue, which delays the responses of other members in the same process, and
-//! librdkafka closes its connection. A member that is late therefore gets more time.
+//! Members learn of changes only from heartbeat responses, so the interval is short during a rebalance and grows
+//! afterwards. The interval must stay longer than a heartbeat's round trip. While a response is overdue, Kafka's
+//! clients spin, which delays the responses of other members in the same process, and librdkafka closes its connection.
+//! A member whose heartbeat is late therefore gets a longer interval.
 
 use std::time::Duration;
 
@@ -67,8 +67,8 @@ impl Pace {
 mod tests {
     use super::*;
 
-    /// The intervals of a member in a group that settles, if its heartbeats are late by these
-    /// times.
+    /// The heartbeat intervals that a member gets during a rebalance, if each heartbeat is late by the corresponding
+    /// entry of `late_ms`.
     fn intervals(late_ms: &[u64]) -> Vec<i32> {
         let after = |before, now| Pace::after(before, now, SETTLING_INTERVAL, Duration::from_secs(5));
         let mut pace = after(None, MonotonicTime::default());

@@ -58,10 +58,12 @@ impl Request {
         }
     }
 
-    /// Maps an error to one that consumers expect from this API, because they treat unexpected errors as fatal.
+    /// Maps an error code to a code that consumers expect from this API, because consumers treat unexpected errors as
+    /// fatal.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
         match (self, error) {
-            // Report success: the member's session starts only once the group is loaded, so the member need not act.
+            // Report success. The member's session timeout starts only once the group is loaded, so the member has
+            // nothing to do.
             (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             // The current rebalance is lost: the member has to join again.
             (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,

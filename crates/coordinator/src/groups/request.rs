@@ -29,7 +29,7 @@ use crate::runtime::TransactionalProducer;
 pub enum Request {
     /// Joins a group.
     JoinGroup(JoinGroupRequest),
-    /// Asks for the member's assignment; the leader sends everyone's.
+    /// Asks for the member's assignment. The leader's request carries the assignments of all members.
     SyncGroup(SyncGroupRequest),
     /// Renews the member's session.
     Heartbeat(HeartbeatRequest),
@@ -152,8 +152,9 @@ impl Request {
     /// Validates the request without the group's state, before the coordinator lookup.
     ///
     /// # Errors
-    /// Returns INVALID_GROUP_ID if the group id is empty, although such a group may store offsets, as in Kafka. Returns
-    /// INVALID_SESSION_TIMEOUT if the session timeout is outside the configured bounds.
+    /// Returns INVALID_GROUP_ID if the group id is empty and the API requires one. As in Kafka, OffsetCommit and
+    /// OffsetFetch accept an empty group id. Returns INVALID_SESSION_TIMEOUT if the session timeout is outside the
+    /// configured bounds.
     pub fn check(&self, config: &CoordinatorConfig) -> Result<(), ErrorCode> {
         let needs_name = matches!(
             self,

@@ -48,7 +48,7 @@ impl Groups {
         let is_share_group = request.group_id().is_some_and(|group_id| share_group(ctx.state, group_id).is_some());
         let streams = request.group_id().and_then(|group_id| streams_group(ctx.state, group_id));
         match request {
-            // The name is taken by a group of another kind.
+            // The next four arms reject requests whose group id belongs to a group of another type.
             Request::JoinGroup(_) if is_share_group || streams.is_some_and(|group| !group.is_empty()) => {
                 ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::InconsistentGroupProtocol));
             }

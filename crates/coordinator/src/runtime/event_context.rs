@@ -75,8 +75,8 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.is_ahead = true;
     }
 
-    /// Like `call`, but if the log rejects this step's records, the request is dropped without notifying the state
-    /// machine. The caller must set a timer to detect that case.
+    /// Like [`call`](Self::call), but if the log rejects this step's records, the request is dropped without notifying
+    /// the state machine. The caller must set a timer to detect that case.
     pub fn call_if_written(&mut self, call: M::Call) {
         self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }

@@ -104,9 +104,8 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// A string is longer than the format allows.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
-    /// Reads a record. Returns `None` for kinds that Kafka has retired and that nothing depends on.
-    /// The result copies what it needs from the given bytes, so the state does not keep read buffers
-    /// in memory.
+    /// Reads a record. Returns `None` for record types that Kafka has retired and that nothing depends on. The result
+    /// copies what it needs from the given bytes, so the state does not keep read buffers in memory.
     ///
     /// # Errors
     /// The key or the value is malformed, or of a later version.

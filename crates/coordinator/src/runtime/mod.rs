@@ -8,8 +8,8 @@
 //!   after a restart and on the next leader.
 //! * A response, or a request to another broker, leaves the shard only when the records it depends
 //!   on are committed.
-//! * If the log rejects a record that memory already contains, nothing is rolled back: the machine
-//!   drops what it has about that group or transactional id, and takes it from the state again.
+//! * If the log rejects a record whose change was already made in memory, the change is not undone step by step. The
+//!   machine drops its in-memory state of that group or transactional id, and rebuilds it from the stored state.
 
 mod deadlines;
 mod deferred_responses;

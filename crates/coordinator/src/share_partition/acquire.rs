@@ -6,8 +6,9 @@ use super::{Kind, Limits, SharePartition, Span, Status};
 /// Keeps a share fetch from reading mostly records that it cannot acquire. In one log read, the unavailable offsets may
 /// outnumber the available ones by at most this many.
 const MAX_SKIPPED_OFFSETS: i64 = 16;
-/// With order by key, the most records in a member's first fetch. The allowance grows by the records that the member
-/// acquires, so the first member to start does not lock all keys before the others have joined.
+/// The maximum number of records in a member's first fetch if `share.delivery.order` is `key`. The limit then grows by
+/// one with each record that the member acquires. Starting low keeps the first member from locking all keys before the
+/// others have joined.
 const FIRST_ALLOWANCE: i64 = 8;
 
 /// A batch that was read from the log.
@@ -47,8 +48,9 @@ struct Acquisition {
 }
 
 impl SharePartition {
-    /// Reduces a request to what the member may acquire. With order by key, that is an equal share of the deliverable
-    /// records, because a member that held a record of every key would leave the others idle.
+    /// Reduces a request to what the member may acquire. If `share.delivery.order` is `key`, a member gets at most an
+    /// equal share of the deliverable records, because a member that held a record of every key would leave the others
+    /// idle.
     pub fn limit_request<'a>(&mut self, limits: &Limits, request: AcquireRequest<'a>) -> AcquireRequest<'a> {
         let max_records = request.max_records.min(self.free_locks(limits));
         if !self.rules.is_ordered {

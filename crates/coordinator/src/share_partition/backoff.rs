@@ -7,8 +7,8 @@ use super::{Kind, Limits, SharePartition, Span, Status, given_up};
 const JITTER_DIVISOR: u32 = 5;
 
 impl SharePartition {
-    /// Starts the backoff of the loaded records that were delivered before, because deadlines are not stored. If this
-    /// broker still has the `previous` state of the share partition, the records keep their deadlines.
+    /// After loading, restarts the backoff of records that await redelivery, because backoff deadlines are not stored.
+    /// If this broker still has the `previous` state of the share partition, the records keep their earlier deadlines.
     pub fn restart_backoffs(&mut self, now: MonotonicTime, limits: &Limits, previous: Option<&SharePartition>) {
         self.transition(self.start, self.end - 1, &|span| {
             (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))

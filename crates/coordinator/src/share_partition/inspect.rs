@@ -1,13 +1,14 @@
-//! Delayed delivery and order by key. Both depend on the content of records, so the leader reads ahead and *inspects*
-//! each record before members may acquire it. Nothing of this is stored: a new leader inspects the unfinished records
-//! again.
+//! Delayed delivery (`delivery.delay.ms`) and ordering by key (`share.delivery.order`). Both depend on the content of
+//! records, so the leader reads ahead and *inspects* each record before members may acquire it. The results are not
+//! stored: a new leader inspects the unfinished records again.
 
 use raftsman_types::{Offset, WallTime};
 
 use super::{KeyQueues, Kind, Limits, SharePartition, Span, Status};
 
-/// While members have records to acquire, the leader reads ahead only in steps of this fraction of the limits.
-/// Otherwise each fetch would decompress a batch to inspect a few records.
+/// While records are available, the leader reads ahead only if it has capacity for at least `1 / READ_AHEAD_STEPS` of
+/// the in-flight or waiting record limit, whichever is lower. Otherwise each fetch would decompress a batch to inspect
+/// only a few records.
 const READ_AHEAD_STEPS: i64 = 8;
 
 /// The settings that hold records back because of their content.
@@ -38,7 +39,7 @@ pub struct Inspection {
     pub records: Vec<InspectedRecords>,
 }
 
-/// One record, or a whole batch if it is due and its keys are irrelevant.
+/// The timestamp and key of one record. Covers a whole batch instead if the batch is due and its keys are not needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InspectedRecords {
     pub first: Offset,
@@ -91,7 +92,8 @@ impl SharePartition {
         (count > 0 && is_worthwhile).then_some((self.end, count))
     }
 
-    /// Decides which records are available and which wait, until a limit is reached.
+    /// Marks each inspected record as available, delayed or blocked by its key. Stops early if the limit on waiting or
+    /// in-flight records is reached.
     pub fn inspect(&mut self, limits: &Limits, inspection: &Inspection) {
         // The inspection may have restarted during the read.
         if self.has_unfinished(self.inspected, inspection.from - 1) {
@@ -117,7 +119,8 @@ impl SharePartition {
 
     fn may_inspect(&self, offset: Offset, limits: &Limits) -> bool {
         match offset < self.end {
-            // The other kinds include records that are not inspected yet, and cannot finish before they are.
+            // Count only delayed and blocked records. Records of other kinds, such as those in backoff, may be
+            // uninspected and cannot finish until they are inspected, so counting them could stall the partition.
             true => self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked) < limits.waiting,
             false => self.capacity(limits) > 0,
         }
@@ -133,7 +136,7 @@ impl SharePartition {
             self.keys.insert(first, key);
         }
         match self.rules.due(timestamp) {
-            // A record that was delivered before has already been due.
+            // Delay only records that were never delivered. A delivered record has already been due.
             Some(due) if due > self.wall => self.transition(first, last, &|span| {
                 (span.status == Status::Available && span.deliveries == 0).then_some(Status::Delayed(due))
             }),
@@ -142,15 +145,15 @@ impl SharePartition {
         self.block_behind_keys(first, last);
     }
 
-    /// Blocks the available records of a range that have an unfinished predecessor.
+    /// Blocks each available record in the range that is queued behind an earlier record with the same key.
     pub(super) fn block_behind_keys(&mut self, first: Offset, last: Offset) {
         for offset in self.keys.blocked(first..self.inspected.min(last + 1)) {
             self.transition(offset, offset, &|span| (span.status == Status::Available).then_some(Status::Blocked));
         }
     }
 
-    /// Unblocks the successors of records that are stored as finished. If a successor were delivered any earlier, the
-    /// next leader could deliver its predecessor after it.
+    /// Unblocks the next record of each key, once the records `first..=last` are stored as finished. If the next record
+    /// were delivered before that, a new leader could redeliver the earlier record after it, out of order.
     pub(super) fn free_keys(&mut self, first: Offset, last: Offset) {
         for head in self.keys.remove(first..last + 1) {
             self.transition(head, head, &|span| (span.status == Status::Blocked).then_some(Status::Available));

@@ -102,7 +102,8 @@ impl KeptPartition {
         self.stored >= change
     }
 
-    /// The spans with unconfirmed changes. They are written whole, so that the coordinator merges finished ranges too.
+    /// The spans with changes that the share coordinator has not confirmed. Each span is written whole, so that
+    /// adjacent finished ranges are merged in the stored state too.
     fn unstored_batches(&self) -> Vec<StateBatch> {
         let SharePartition { unstored, spans, .. } = &self.machine;
         let changed = unstored.iter().flat_map(|range| spans.overlapping(range.first..=range.last));
@@ -113,7 +114,8 @@ impl KeptPartition {
     }
 }
 
-/// The stored form of a span. Waiting and acquired records are stored as available, without the current delivery.
+/// The stored form of a span. Waiting and acquired records are stored as available. The stored delivery count of an
+/// acquired record excludes the delivery in progress.
 pub(super) fn state_batch((first, span): (Offset, &Span)) -> Option<StateBatch> {
     let (state, deliveries) = match span.status {
         Status::Available | Status::Backoff(_) | Status::Delayed(_) | Status::Blocked => (AVAILABLE, span.deliveries),

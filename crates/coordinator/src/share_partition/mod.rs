@@ -1,13 +1,14 @@
 //! The delivery state of one partition's records for a share group (KIP-932), kept by the partition leader.
 //!
-//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, waiting, or
-//! finished. Records that are in the same state form a *span*. Members acquire available records
-//! for a limited time, and then acknowledge them. Nothing is rolled back: an acknowledgement takes
-//! effect immediately, and is confirmed when the share coordinator has stored it. A leader that
-//! cannot store it drops the whole machine and loads it again.
+//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, waiting, or finished.
+//! Records that are in the same state form a *span*. Members acquire available records for a limited time, and then
+//! acknowledge them. Nothing is rolled back: an acknowledgement takes effect immediately, and is confirmed when the
+//! share coordinator has stored it. If that write fails, the leader drops the share partition and reloads it from the
+//! share coordinator.
 //!
-//! A record waits for a retry (`backoff`), or for its due time or its key (`inspect`). Waiting records have a limit of
-//! their own and finished records have none, so one unfinished record does not stop the partition.
+//! A waiting record waits for its retry backoff (`backoff`), or for its due time or an earlier record with the same key
+//! (`inspect`). Neither waiting nor finished records count towards the in-flight limit, so one unfinished record does
+//! not stall the partition. Waiting records have a separate limit.
 //!
 //! A [`KeptPartition`] tracks which changes the share coordinator still has to store, and restores the state that the
 //! previous leader stored.
@@ -46,8 +47,8 @@ pub use waiting::{Readiness, WaitingSummary};
 
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
-/// The leader stops reading ahead at this many unfinished records. Each of them and the finished range after it take 40
-/// bytes in a snapshot, which must fit into a batch of 1 MiB.
+/// The leader stops reading ahead at this many unfinished records, so that a ShareSnapshot record fits into a 1 MiB
+/// batch. In a snapshot, an unfinished record and the finished range after it take 40 bytes.
 const MAX_UNFINISHED: i64 = 24_000;
 
 /// The share group settings that govern record delivery from a share partition.
@@ -57,7 +58,8 @@ pub struct Limits {
     pub lock: Duration,
     /// The maximum number of delivery attempts for a record.
     pub deliveries: i16,
-    /// The maximum number of in-flight records: those that were read, and neither wait nor are finished.
+    /// The maximum number of in-flight records. A record is in flight if it was read and is neither waiting nor
+    /// finished.
     pub records: i64,
     /// Whether rejected and undeliverable records are written to a dead-letter topic before they are archived.
     pub keeps_dead_letters: bool,
@@ -80,7 +82,8 @@ impl Limits {
         max_backoff: Duration::from_secs(300),
     };
 
-    /// The limits for releasing the records of a member that closes its session, which is not a failure.
+    /// These limits without a retry backoff. Used to release the records of a member that closes its session, because
+    /// that is not a failed delivery.
     pub fn without_backoff(self) -> Limits {
         Limits { backoff: Duration::ZERO, ..self }
     }
@@ -102,13 +105,14 @@ pub struct SharePartition {
     /// The latest changes, which the share coordinator has not confirmed yet.
     unstored: VecDeque<ChangedRange>,
     rules: DeliveryRules,
-    /// The rules were applied to the unfinished records below this offset.
+    /// The offset up to which unfinished records have been inspected, that is, checked against `rules`.
     inspected: Offset,
     keys: KeyQueues,
-    /// With order by key, the most records that each member may acquire in its next fetch.
+    /// The maximum number of records that each member may acquire in its next fetch, if delivery is ordered by key.
     allowances: BTreeMap<Str, i64>,
     wall: WallTime,
-    /// The latest due time of the records that were found to be due.
+    /// The latest due time among the records already treated as due. If the wall clock goes back before this time, the
+    /// records are inspected again.
     latest_due: Option<WallTime>,
     removed: u64,
 }
@@ -229,7 +233,7 @@ impl SharePartition {
         }
     }
 
-    /// How many records beyond `end` the limits allow.
+    /// How many more records the leader may read beyond `end` without exceeding the limits.
     fn capacity(&self, limits: &Limits) -> i64 {
         let waiting = self.waiting_count();
         if waiting >= limits.waiting {
@@ -239,7 +243,8 @@ impl SharePartition {
         }
     }
 
-    /// How many more records members may hold. Unless records wait, [`capacity`](Self::capacity) enforces the limit.
+    /// How many more records members may acquire under the in-flight limit. Unlimited if the settings cannot make
+    /// records wait, because [`capacity`](Self::capacity) then enforces that limit.
     fn free_locks(&self, limits: &Limits) -> i64 {
         if self.may_wait(limits) { limits.records - self.spans.count(Kind::Acquired) } else { i64::MAX }
     }

@@ -156,8 +156,8 @@ impl Span {
             || (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
     }
 
-    /// The order in which a ShareUpdate record overrides stored states. Merged finished spans take the higher one, so
-    /// that they override every earlier state of their records.
+    /// The rank that decides whether a state in a ShareUpdate record overrides a stored state. When two finished spans
+    /// are merged, the result takes the higher-ranked state, so that it overrides every earlier state of its records.
     fn precedence(&self) -> (i16, bool) {
         (self.deliveries, self.status == Status::Archived)
     }

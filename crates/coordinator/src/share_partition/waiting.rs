@@ -1,4 +1,4 @@
-//! Reports what waits, and when members should fetch again.
+//! Reports a share partition's waiting records, and when members should fetch again.
 
 use std::time::Duration;
 
@@ -6,7 +6,8 @@ use raftsman_types::{MonotonicTime, Offset, WallTime};
 
 use super::{Kind, Limits, MAX_UNFINISHED, SharePartition, Status};
 
-/// How often members check for changes that wake nobody: a step of the wall clock, a new delay, or a higher limit.
+/// How often a waiting fetch checks for changes that trigger no wake-up: a jump of the wall clock, a changed delivery
+/// delay, or a raised limit.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The waiting records of a share partition.
@@ -20,8 +21,8 @@ pub struct WaitingSummary {
     pub blocked: i64,
     /// When the next backoff or delay ends.
     pub next_due: Option<WallTime>,
-    /// The record that blocks the most records of its key. If no key is blocked but the limit is reached, the first
-    /// waiting record.
+    /// The offset of the record that blocks the most later records with the same key. If no record is blocked but the
+    /// waiting limit is reached, this is the offset of the first waiting record.
     pub blocking_offset: Option<Offset>,
     /// Whether so many records wait that the leader has stopped reading ahead.
     pub is_limit_reached: bool,
@@ -29,7 +30,8 @@ pub struct WaitingSummary {
     pub removed: u64,
 }
 
-/// The conditions that a member without records waits on.
+/// A snapshot of what members could acquire, and how soon. Snapshots from before and after a change are compared to
+/// decide whether to wake waiting fetches.
 #[derive(Debug, Clone, Copy)]
 pub struct Readiness {
     acquirable: Option<Offset>,
@@ -38,7 +40,8 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// Whether members that found no records `before` must fetch again, to get records or set an earlier timer.
+    /// Whether waiting fetches must be woken because, compared with `before`, they may now get records or need an
+    /// earlier timer.
     pub fn improves_on(self, before: Readiness) -> bool {
         self.acquirable.is_some() && self.acquirable != before.acquirable
             || self.can_read_ahead && !before.can_read_ahead
@@ -60,7 +63,8 @@ impl SharePartition {
 
     /// How long a member that found no records may wait before it fetches again, unless it is woken.
     pub fn next_wake_up(&self, now: MonotonicTime, limits: &Limits) -> Option<Duration> {
-        // After a step back, delayed records count as available until they are inspected again.
+        // Include available records: after the wall clock jumps back, delayed records count as available until they are
+        // inspected again.
         let timed = self.spans.count(Kind::Delayed) + self.spans.count(Kind::Available);
         let must_recheck = self.rules.delay_ms.is_some() && timed > 0 || self.is_limit_reached(limits);
         let recheck = must_recheck.then_some(RECHECK_INTERVAL);
@@ -74,12 +78,13 @@ impl SharePartition {
         self.spans.count(Kind::Backoff) + self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked)
     }
 
-    /// The records whose memory the lock limit does not bound: those that wait, or have waited and lack a free lock.
+    /// The number of tracked records that the in-flight limit does not bound: waiting records, plus available records
+    /// in excess of that limit. The broker charges them to its memory budget.
     pub fn passed_over_count(&self, limits: &Limits) -> i64 {
         self.waiting_count() + (self.spans.count(Kind::Available) - limits.records).max(0)
     }
 
-    /// Whether records wait, or might wait again if the share partition were unloaded.
+    /// Whether any record is waiting, or might restart its backoff if the share partition were unloaded and reloaded.
     pub fn has_waits(&self, limits: &Limits) -> bool {
         self.waiting_count() > 0 || !limits.backoff.is_zero() && self.spans.count(Kind::Available) > 0
     }

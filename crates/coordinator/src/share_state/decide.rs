@@ -50,14 +50,16 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
 
 /// Returns the records that replace a state with a snapshot or a tombstone.
 ///
-/// Updates have a record key of their own, so compaction would keep the last one forever, and Kafka and older releases
-/// would restore a deleted state from it. An empty update overwrites it, because Kafka has no tombstones for updates.
+/// ShareUpdate records have their own record key, so compaction would keep the last update forever, and Kafka and older
+/// releases would restore a deleted state from that update. Kafka has no tombstones for updates, so an empty update is
+/// written to overwrite the last one.
 pub(super) fn replace(state: &State, key: &Key, value: Value) -> Vec<Record> {
     let empty = state.get(key).filter(|stored| stored.updates.is_some()).map(|stored| {
         let snapshot_epoch = stored.snapshot_epoch;
         Value::Update(Update { snapshot_epoch, leader_epoch: -1, start: -1, finished_count: -1, batches: Vec::new() })
     });
-    // The last update is needed until the snapshot is in the log, and nothing may follow a tombstone.
+    // The empty update goes after a snapshot, because the last update is needed until the snapshot is in the log. It
+    // goes before a tombstone, because no record may follow a tombstone.
     let values = if value == Value::Tombstone { [empty, Some(value)] } else { [Some(value), empty] };
     values.into_iter().flatten().map(|value| Record { key: key.clone(), value }).collect()
 }
@@ -68,15 +70,15 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
         return None;
     }
     let batches = since_snapshot(before, &change.batches, next.start);
-    // A snapshot is due when the updates add up to its size. Compaction removes earlier updates, so their sum is
-    // estimated as if each had grown by as many batches as this one.
+    // Write a snapshot once the updates since the last snapshot are as large in total as a snapshot. Compaction removes
+    // earlier updates, so their total is estimated by assuming that each added as many batches as this change.
     let update_count = batches.len().div_ceil(change.batches.len().max(1));
     if batches.len() * (update_count + 1) / 2 >= next.batches.len() {
         return None;
     }
     let Stored { snapshot_epoch, leader_epoch, start, finished_count, .. } = *next;
     let update = Update { snapshot_epoch, leader_epoch, start, finished_count, batches };
-    // Replay follows Kafka's precedence, by which an update cannot lower a delivery count.
+    // Use the update only if replaying it gives `next`. As in Kafka, replay cannot lower a delivery count.
     let replayed = updated(before, &update);
     (replayed.batches == next.batches).then_some((update, replayed))
 }

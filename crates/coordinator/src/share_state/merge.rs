@@ -9,8 +9,8 @@ pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset)
     merge_by(known, written, start, progress)
 }
 
-/// Applies a ShareUpdate record as Kafka does: -1 leaves a field unchanged. Of two states of a record, the higher
-/// delivery count takes precedence, and then the higher state code.
+/// Applies a ShareUpdate record as Kafka does: -1 leaves a field unchanged. If two batches cover the same record, the
+/// higher delivery count takes precedence, and then the higher state code.
 pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
     let start = if update.start < 0 { before.start } else { update.start };
     let batches = merge_by(&before.batches, &update.batches, start.max(0), precedence);
@@ -29,7 +29,7 @@ pub(super) fn since_snapshot(before: &Stored, written: &[StateBatch], start: Off
     merge_by(before.updates.as_deref().unwrap_or_default(), written, start.max(0), precedence)
 }
 
-/// Of two states of a record, the one with the higher rank is kept.
+/// Orders delivery states. If two batches cover the same record, the merge keeps the state with the higher rank.
 type Rank = (i8, i16, i8);
 
 /// Merges in one pass over `known`, which must be sorted.

@@ -1,15 +1,15 @@
 //! The share coordinator's state machine, which stores the delivery state of share groups in `__share_group_state`
 //! (KIP-932).
 //!
-//! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for
-//! each group that reads it, and stores here what the next leader has to know. There is one
-//! [`Stored`] value for each group and partition. Two epochs fence outdated writers: that of the
-//! partition's leader, and that of the state, which grows when an administrator sets another
-//! offset.
+//! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for each group that
+//! reads it, and stores here what the next leader has to know. There is one [`Stored`] value for each group and
+//! partition. Two epochs fence stale writers: the partition's leader epoch, and the state epoch, which is bumped when
+//! an administrator resets the start offset.
 //!
 //! Records have Kafka's format. A small state is written as a snapshot each time. A large state gets updates between
-//! its snapshots. Each update has all changes since the snapshot, because compaction keeps only the last one. Kafka's
-//! own updates are incremental. They are replayed too, and [`Action::Rewrite`] makes them obsolete.
+//! its snapshots. Each update has all changes since the snapshot, because compaction keeps only the last one. Updates
+//! that Kafka wrote are incremental instead. They are replayed too, and [`Action::Rewrite`] replaces them with a
+//! snapshot.
 
 mod batch;
 mod decide;
@@ -60,7 +60,8 @@ pub struct Stored {
     pub created_ms: i64,
     pub written_ms: i64,
     pub batches: Vec<StateBatch>,
-    /// The batches of the updates since the snapshot, which `batches` includes. `None` if there was no update.
+    /// The batches that ShareUpdate records have changed since the last snapshot. They are already merged into
+    /// `batches`. `None` if there was no update.
     pub updates: Option<Vec<StateBatch>>,
 }
 

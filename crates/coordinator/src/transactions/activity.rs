@@ -17,8 +17,8 @@ const OF_BROKERS_FROM: i16 = 4;
 
 /// How long the coordinator remembers that a producer tried to commit before it had written any records.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The minimum delay between handling a transactional id and firing its timer. One step of the state machine may handle
-/// each id only once.
+/// The minimum delay between handling a transactional id and firing its timer. The delay is needed because one step of
+/// the state machine may handle each id only once.
 const TICK: Duration = Duration::from_millis(1);
 
 /// The work in progress for one transactional id: waiting requests, the transaction timeout and marker writes. It is

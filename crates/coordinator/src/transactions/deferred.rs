@@ -113,7 +113,8 @@ impl Transactions {
         }
     }
 
-    /// Removes the markers that are committed, and resumes the requests that waited for them.
+    /// Removes the deferred markers that the partition leaders have written, and resumes the requests that waited for
+    /// them.
     pub(super) fn on_deferred_markers_response(
         &mut self,
         ctx: &mut EventContext<'_>,

@@ -1,9 +1,9 @@
 //! Transactions: the machine behind `__transaction_state`.
 //!
-//! One [`Transaction`] is stored for each transactional id: its producer and the status of its last
-//! transaction. Functions named `decide_…` read it and return its next value; none changes it.
-//! Waiting requests and the progress of markers are only in memory (`activity`); timers finish
-//! whatever is left undone.
+//! One [`Transaction`] is stored for each transactional id: its producer and the status of its last transaction.
+//! Functions named `decide_…` return the next `Transaction` and never modify the stored one. Waiting requests and the
+//! progress of markers are only in memory (`activity`); after a failover or a rejected write, timers resume the
+//! unfinished work.
 //!
 //! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`,
 //! `timers`, `deferred`.

@@ -41,7 +41,7 @@ fn producer(id: i64, epoch: i16) -> TransactionalProducer {
     TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(epoch) }
 }
 
-/// The client has producer 7.3 now, and had 7.2 before if it has not used the new one yet.
+/// A transaction with producer id 7 and epoch 3. The previous epoch, 2, is kept until the client has used epoch 3.
 fn stored(status: Status) -> Transaction {
     let is_used = matches!(status, Status::Empty | Status::Ongoing);
     let has_partitions = matches!(status, Status::Ongoing | Status::Ending(_));

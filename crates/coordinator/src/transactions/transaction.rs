@@ -130,7 +130,7 @@ impl Transaction {
 
     /// Returns the transaction with partitions added. Starts a new transaction if none is ongoing.
     pub(super) fn with_partitions(&self, added: &BTreeSet<Partition>, bumps_epoch: bool, now: WallTime) -> Transaction {
-        // The client uses its new epoch, so it will not retry with the previous epoch.
+        // Clear `previous`: the client has now used its new epoch, so it will not retry with the old epoch.
         let previous = None;
         let mut next =
             Transaction { status: Status::Ongoing, previous, updated_ms: now.0, bumps_epoch, ..self.clone() };

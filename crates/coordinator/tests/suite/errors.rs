@@ -1,4 +1,4 @@
-//! Each error code of the group APIs and what brings it about, one line each.
+//! The error codes of the group APIs, each with one-line requests that cause it.
 
 use std::time::Duration;
 
@@ -140,7 +140,7 @@ fn a_coordinator_that_is_not_ready_returns_only_retriable_errors() {
 #[test]
 fn a_rebalance_is_told_to_everyone_who_asks() {
     let mut bench = bench();
-    // The leader starts a rebalance and the other has not joined it yet.
+    // The leader starts a rebalance, and the other member has not rejoined yet.
     assert_eq!(run(&mut bench, "join g member=i~1 instance=i protocols=range:A"), "waits");
     for line in ["heartbeat g member=c~2", "sync g member=c~2"] {
         assert!(run(&mut bench, line).contains("REBALANCE_IN_PROGRESS"), "{line}");

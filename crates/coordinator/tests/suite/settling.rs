@@ -55,7 +55,7 @@ struct Group {
     topic: Uuid,
     consumers: Vec<Consumer>,
     actions: BinaryHeap<Reverse<(u64, usize, Action)>>,
-    /// Since when nobody reads a partition.
+    /// For each partition without a reader, the time since which it has had none.
     idle_since: BTreeMap<i32, u64>,
     last_start: u64,
     cost: Cost,
@@ -88,7 +88,8 @@ impl Group {
         self.actions.push(Reverse((at, index, action)));
     }
 
-    /// Lets everything happen until nothing has changed for long. `changed` is the time of the last planned change.
+    /// Runs the simulation until no partition has got a new owner for `QUIET_MS`. `changed` is the time of the last
+    /// planned change.
     fn settle(&mut self, changed: u64) -> Cost {
         self.cost = Cost::default();
         self.last_start = changed;
@@ -107,7 +108,7 @@ impl Group {
         Cost { settled_ms: self.last_start - changed, ..std::mem::take(&mut self.cost) }
     }
 
-    /// Every partition has one owner, and all have equal shares.
+    /// Checks that every partition has one owner, and that the members have equal shares.
     fn check(&self) {
         let alive: Vec<&Consumer> = self.consumers.iter().filter(|consumer| !consumer.is_gone).collect();
         let owned: BTreeSet<i32> = alive.iter().flat_map(|consumer| &consumer.owned).copied().collect();

@@ -1,4 +1,5 @@
-//! After a takeover, the coordinators write what the Kafka of the cluster's origin can read.
+//! After taking over a Kafka cluster's data, the coordinators write only records that the original Kafka version can
+//! read.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ const KAFKA_3_4: i16 = 8;
 const KAFKA_3_5: i16 = 9;
 const KAFKA_4_2: i16 = 29;
 
-/// A cluster with all features at level 0.
+/// The metadata of a cluster that was taken over from Kafka at `metadata_version`, with all features at level 0.
 fn taken_from(metadata_version: i16) -> MetadataImage {
     let origin = KafkaOrigin { metadata_version, kraft_version: 0, quorum_epoch: 1, first_version: 1 };
     MetadataImage { origin: Some(origin), ..MetadataImage::default() }

@@ -4,8 +4,8 @@ use raftsman_types::ErrorCode;
 use super::{Group, GroupState};
 
 impl Group {
-    /// Checks that the sender is a member. A static member is found by its instance id, and fenced when another process
-    /// has taken its place (KIP-345).
+    /// Checks that the sender is a member. A static member is looked up by its instance id, and is fenced if that
+    /// instance id now belongs to another member id (KIP-345).
     pub(super) fn check_member(&self, member_id: &str, instance_id: Option<&Str>) -> Result<(), ErrorCode> {
         match instance_id {
             Some(instance) => match self.static_members.get(instance) {

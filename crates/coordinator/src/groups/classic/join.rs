@@ -128,7 +128,7 @@ impl Group {
             GroupState::PreparingRebalance => true,
             // A member that rejoins with unchanged protocols has only missed the response, and needs no rebalance.
             GroupState::CompletingRebalance => !unchanged,
-            // A leader that joins again wants a new assignment.
+            // The leader rejoins in order to compute a new assignment, so its JoinGroup always starts a rebalance.
             GroupState::Stable => !unchanged || self.is_leader(&request.member_id),
         };
         if starts_rebalance {

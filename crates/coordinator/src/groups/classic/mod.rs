@@ -42,7 +42,7 @@ pub(crate) enum GroupState {
     Empty,
     /// Members are joining.
     PreparingRebalance,
-    /// Everyone joined; the leader computes the assignment.
+    /// All members have joined, and the leader is computing the assignment.
     CompletingRebalance,
     /// The leader has sent the assignment.
     Stable,
@@ -71,7 +71,8 @@ pub(crate) struct Group {
     members: BTreeMap<Str, Member>,
     /// Member ids by `group.instance.id` (KIP-345).
     static_members: HashMap<Str, Str>,
-    /// Ids given out with MEMBER_ID_REQUIRED and not yet used (KIP-394), with their deadlines.
+    /// Member ids that were issued with MEMBER_ID_REQUIRED and that no member has joined with yet (KIP-394), with their
+    /// deadlines.
     pending: BTreeMap<Str, MonotonicTime>,
     /// How many members support each protocol.
     supporters: HashMap<Str, usize>,

@@ -188,8 +188,8 @@ impl Group {
         preferred.or_else(|| votes.keys().copied().find(elected)).cloned()
     }
 
-    /// The topics that consumers subscribe to. `None` for groups of other clients, and if a subscription cannot be
-    /// read.
+    /// The topics that the members subscribe to. `None` if the members are not consumers, or if a subscription cannot
+    /// be decoded.
     pub(super) fn read_subscriptions(&self) -> Option<BTreeSet<Str>> {
         if !self.has_consumers() {
             return None;

@@ -14,7 +14,8 @@ const SKIP_ASSIGNMENT_FROM: i16 = 9;
 
 impl Group {
     /// Handles the JoinGroup of a restarted static member (KIP-345): gives it a new member id and fences the old one.
-    /// It keeps its assignment without a rebalance if the group is stable and the selected protocol stays the same.
+    /// The member keeps its assignment without a rebalance if the group is stable and the selected protocol stays the
+    /// same.
     pub(super) fn replace_static_member(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -73,7 +74,8 @@ impl Group {
             reply.skip_assignment = self.is_leader(member_id);
             reply.members = if reply.skip_assignment { self.joined_members() } else { Vec::new() };
         } else {
-            // An older client that is told it leads would compute a new assignment, so it gets the old leader's id.
+            // Send the old leader's id, because an older client that sees itself as the leader would compute a new
+            // assignment.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
         ctx.reply(origin.request, Reply::JoinGroup(reply));

@@ -63,8 +63,8 @@ impl ConsumerGroupConfig {
 /// A server-side partition assignor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// Members get equal numbers of partitions, give or take one. Where possible, they get
-    /// partitions with a replica in their rack and keep those they have.
+    /// The members' partition counts differ by at most one. Where possible, a member gets partitions with a replica in
+    /// its rack, and keeps its current partitions.
     Uniform,
     /// Each member gets a range of each topic, so that partitions with the same index go to one
     /// member.

@@ -13,7 +13,7 @@ const MEMBER_IDS_FROM: i16 = 1;
 /// The first version of OffsetCommit that supports member epochs.
 const COMMITS_EPOCHS_FROM: i16 = 9;
 
-/// Validates the fields of a heartbeat. A regular expression that the group has already is not compiled again.
+/// Validates the fields of a heartbeat. A regular expression is compiled only if the group has not resolved it yet.
 pub(in crate::groups) fn check_heartbeat(
     config: &CoordinatorConfig,
     version: i16,
@@ -84,8 +84,9 @@ pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that missed the response
-    /// with the new one, unless it lists partitions that are not assigned to it. librdkafka lists none in that case.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted too, because the member may have missed
+    /// the response with the new epoch, unless the heartbeat lists partitions that are not assigned to the member.
+    /// After a missed response, librdkafka omits the list.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self.current.as_ref().is_some_and(|current| {
@@ -140,8 +141,8 @@ impl ConsumerGroup {
 }
 
 impl Member {
-    /// Checks a commit from an earlier epoch: the member must have owned the partition since then,
-    /// so that no other member has committed for it.
+    /// Checks a commit from an earlier epoch. The member must have owned the partition since that epoch, which
+    /// guarantees that no other member has committed an offset for the partition in between.
     pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> Result<(), ErrorCode> {
         let since = self.current.as_ref().and_then(|current| current.held_since(topic, partition));
         if since.is_some_and(|since| epoch >= since) { Ok(()) } else { Err(self.wrong_epoch()) }

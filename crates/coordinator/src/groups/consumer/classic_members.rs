@@ -188,8 +188,7 @@ impl Groups {
         let may_differ = self.topics_may_differ(&request.group_id, group);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &self.image };
         let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
-        // Check for topic changes here too. ConsumerGroupHeartbeat does so, but the group may have only classic
-        // members.
+        // Check for topic changes, as ConsumerGroupHeartbeat does, because the group may have only classic members.
         let topics_differ = may_differ
             && group.epoch() == group.assignment_epoch()
             && Draft::of(&request.group_id, Some(group)).hash(view) != group.metadata_hash();

@@ -107,7 +107,7 @@ impl<'a> Draft<'a> {
         topics::replica_racks(image, &self.group.subscribed_topics())
     }
 
-    /// Deletes the matches of a regular expression if no member subscribes to the expression.
+    /// Deletes the record of the topics that match a regular expression, if no member subscribes to the expression.
     pub fn forget_if_unused(&mut self, pattern: Str) {
         if self.group.totals().patterns.count::<Str>(&pattern) == 0 && self.group.patterns.contains_key(&pattern) {
             self.write(Change::Pattern(pattern, None));

@@ -93,8 +93,8 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
 /// Keeps the target assignment up to date: bumps the group epoch if a subscription or a subscribed topic has changed,
 /// and computes the new assignment when it is due. Regular expressions match only topics that `caller` may describe.
 ///
-/// While an assignment is pending, topics are not checked until it is due. Otherwise every join would have to hash all
-/// of the group's topics.
+/// While an assignment is pending, the check for topic changes waits until that assignment is due. Otherwise every join
+/// would have to hash all of the group's topics.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
@@ -141,9 +141,9 @@ pub(super) fn is_assignment_due(
     group.epoch() != group.assignment_epoch() && next_assignment_in(group, group_id, view, has_orphans).is_zero()
 }
 
-/// The time until the next assignment may be made. Changes soon after an assignment are batched
-/// into the next one. The wait is shorter if some partitions have no reader, or if one member reads
-/// them all, as in a new group after its first join.
+/// The time until the next assignment may be made. Changes soon after an assignment are batched into the next one. The
+/// wait is shorter if a departed member's partitions are unassigned (`has_orphans`), or if one member has all
+/// partitions, as in a new group after its first join.
 fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: DecisionInputs<'_>, has_orphans: bool) -> Duration {
     let interval = view.config.consumer.assignment_interval(view.image, group_id);
     let interval = match has_orphans {
@@ -181,7 +181,7 @@ pub(super) fn assignment(held: &Held) -> Assignment {
     Assignment { topic_partitions: topics.collect() }
 }
 
-/// Makes sure that the sender is a member or may become one.
+/// Checks that the sender is a member with a valid epoch, or may join the group.
 fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>) -> Result<(), Rejection> {
     let request = beat.request;
     let id = beat.member_id;

@@ -11,7 +11,8 @@ const LATE: Duration = Duration::from_millis(500);
 /// The assignor's in-memory inputs, which help it give unowned partitions to members that will learn of them soon.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct AssignmentHints<'a> {
-    /// The member whose request triggers the assignment. It learns of its new partitions first, from the response.
+    /// The member whose request triggers the assignment. This member learns of its new partitions before the others,
+    /// from the response.
     pub sender: &'a Str,
     pub timers: &'a MemberTimers,
     /// Whether a departed member's partitions are still unassigned.

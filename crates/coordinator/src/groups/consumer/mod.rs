@@ -1,14 +1,14 @@
-//! Groups of the new protocol (KIP-848). Unlike classic groups they are stored as a whole: members,
-//! the target assignment that the coordinator makes, and each member's current assignment. Only the
-//! members' deadlines are in memory.
+//! Consumer groups (KIP-848). Unlike classic groups, consumer groups store their whole state: the members, the target
+//! assignment that the coordinator computes, and each member's current assignment. Only the members' deadlines are not
+//! stored.
 //!
-//! Each change of members, subscriptions or topics starts an *epoch* with a target assignment.
-//! Heartbeats then move each member towards its target, one step at a time and without waiting for
-//! others: it first revokes partitions, then gets those that no other member owns any more.
+//! Each change of members, subscriptions or topics starts an *epoch* with a target assignment. Heartbeats then move
+//! each member towards its target, one step at a time and without waiting for other members. A member first revokes the
+//! partitions that it loses, then gets each new partition once no other member owns it.
 //!
-//! Decisions are made on a [`Draft`], which is the group with the records decided so far. Reading
-//! order: `state::consumer`, `heartbeat`, `reconcile`, `draft`, `serve`; `classic_members`,
-//! `upgrade` and `downgrade` are for groups that change their protocol.
+//! Decisions are made on a [`Draft`], a working copy of the group that includes the records decided so far. Reading
+//! order: `state::consumer`, `heartbeat`, `reconcile`, `draft`, `serve`; `classic_members`, `upgrade` and `downgrade`
+//! are for groups that change their protocol.
 
 mod assignor;
 mod check;

@@ -15,7 +15,7 @@ pub(super) struct Goal<'a> {
     pub epoch: i32,
     /// Partitions that other members own or are still revoking.
     pub taken: &'a BTreeSet<(Uuid, i32)>,
-    /// The partitions that the member reports as its own. `None` if its heartbeat lists none.
+    /// The partitions that the member reports as its own. `None` if the heartbeat omits the list.
     pub owned: Option<&'a [TopicPartitions]>,
 }
 

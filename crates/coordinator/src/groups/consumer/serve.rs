@@ -274,8 +274,8 @@ impl Groups {
         self.downgrade_to_classic_group(ctx, draft, None);
     }
 
-    /// Downgrades the group if its last member of the new protocol is a static one that now joins with the classic
-    /// protocol. This happens before the join is handled. Returns whether the group is now classic.
+    /// Downgrades the group to a classic group if its only consumer protocol member is static and now rejoins with the
+    /// classic protocol. Called before the JoinGroup is handled. Returns whether the group is now classic.
     pub(in crate::groups) fn maybe_downgrade_on_join(
         &mut self,
         ctx: &mut EventContext<'_>,

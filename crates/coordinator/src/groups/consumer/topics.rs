@@ -42,7 +42,8 @@ pub(super) fn replica_racks<'a>(image: &'a MetadataImage, names: &BTreeSet<Str>)
     racks
 }
 
-/// Continues a [`hash`], so that it also changes when replicas move to other racks (KIP-1101).
+/// Adds the replicas' racks to a [`hash`] of topics, so that the result also changes when replicas move to other racks
+/// (KIP-1101).
 pub(super) fn hash_racks(hash: i64, racks: &ReplicaRacks<'_>) -> i64 {
     let each = racks.iter().flat_map(|((_, index), racks)| racks.iter().map(move |rack| (index, rack)));
     fnv(hash.cast_unsigned(), each.flat_map(|(index, rack)| rack.bytes().chain(index.to_be_bytes())))

@@ -74,7 +74,7 @@ fn committed(
         topic_id,
     };
     if retention_time_ms >= 0 {
-        // The only record version with an expiry time has neither a leader epoch nor a topic id.
+        // Drop the leader epoch and the topic id, because the only record version with an expiry time lacks them.
         value.expire_timestamp = now.0.saturating_add(retention_time_ms);
         value.leader_epoch = -1;
         value.topic_id = Uuid::ZERO;

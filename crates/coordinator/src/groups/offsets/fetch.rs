@@ -28,8 +28,8 @@ pub(crate) fn fetch(state: &State, request: &OffsetFetchRequestGroup) -> OffsetF
     OffsetFetchResponseGroup { group_id: request.group_id.clone(), topics, error_code: ErrorCode::None.code() }
 }
 
-/// Like [`fetch`], but an offset that an open transaction may change is an error, and the client
-/// asks again.
+/// Like [`fetch`], but returns UNSTABLE_OFFSET_COMMIT for an offset that an open transaction may change. The client
+/// then retries.
 pub(crate) fn fetch_stable(stored: &Stored, request: &OffsetFetchRequestGroup) -> OffsetFetchResponseGroup {
     let mut fetched = fetch(stored.state(), request);
     for topic in &mut fetched.topics {

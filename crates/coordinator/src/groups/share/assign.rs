@@ -62,8 +62,9 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
     }
 }
 
-/// Adds members to the partitions that have fewer than the others, so that a further member relieves all partitions.
-/// Members that already have help are added first, which passes their spare capacity on.
+/// Assigns more members to each partition that has fewer than [`members_per_partition`], so that an additional member
+/// takes load off all partitions. Among equally loaded members, prefers those whose own partition already has enough
+/// members, because they have spare capacity.
 fn even_out(
     readers: &[Reader<'_>],
     counts: &BTreeMap<Uuid, i32>,
@@ -97,8 +98,9 @@ fn even_out(
     }
 }
 
-/// For each topic, the members per partition if every member divides itself evenly among the partitions that it
-/// subscribes to, rounded up. With equal subscriptions, this is Kafka's `ceil(members / partitions)`.
+/// Returns, for each topic, how many members should share each of its partitions. Every member counts in equal
+/// fractions towards all partitions that it subscribes to, and the sum is rounded up. With equal subscriptions, this is
+/// Kafka's `ceil(members / partitions)`.
 fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> BTreeMap<Uuid, usize> {
     const ONE_MEMBER: u64 = 1 << 32;
     let mut shares: BTreeMap<Uuid, u64> = BTreeMap::new();

@@ -163,8 +163,8 @@ impl Draft<'_> {
         !self.records.is_empty() || !self.is_behind() && self.hash() != self.group.metadata_hash()
     }
 
-    /// Bumps the group epoch after a change, and computes the target assignment when it is due. Topics are hashed only
-    /// then, so that the cost of a join does not grow with the group's subscriptions.
+    /// Bumps the group epoch after a change, and computes the target assignment when it is due. The group's topics are
+    /// hashed only when an assignment is due, so that the cost of a join does not grow with the group's subscriptions.
     fn follow(&mut self, has_changed: bool, interval: Duration) {
         let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
         let hash = if is_due { self.hash() } else { self.group.metadata_hash() };

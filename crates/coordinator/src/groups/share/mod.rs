@@ -1,9 +1,10 @@
 //! Share groups (KIP-932): members divide the records of their topics, not the partitions. Several members may read a
 //! partition.
 //!
-//! Like consumer groups, they are durable as a whole. They are simpler, because no member has to revoke a partition
-//! before another member gets it: with its next heartbeat, each member has what the newest epoch gives it. The delivery
-//! state of individual records is tracked by the partition leaders ([`share_partition`](crate::share_partition)).
+//! As in consumer groups, all members and assignments are stored. Share groups are simpler, because no member has to
+//! revoke a partition before another member gets it: each member receives its whole target assignment with its next
+//! heartbeat. The delivery state of individual records is tracked by the partition leaders
+//! ([`share_partition`](crate::share_partition)).
 //!
 //! Reading order: `state::share`, `heartbeat`, `assign`, `topics`, `serve`.
 

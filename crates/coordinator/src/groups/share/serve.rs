@@ -104,8 +104,8 @@ impl Groups {
         })
     }
 
-    /// Rechecks the group's topics if any may have changed, and returns whether any has. `draft` must have no records
-    /// yet.
+    /// Returns whether the group's topics have changed. They are rechecked only if a metadata change may affect them.
+    /// `draft` must have no records yet.
     fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
         if !draft.group.exists() || !self.topic_changes.needs_check(&draft.id, |names| draft.group.reads_any(names)) {
             return false;

@@ -1,12 +1,12 @@
 //! Tracks the partitions for which a share group has state, and sets the start offsets of newly created partitions.
 //!
-//! `share.auto.offset.reset` is for partitions that exist when the group subscribes. All records of a later partition
-//! are newer than the subscription, so the group begins at its first offset (KAFKA-20742). That applies to partitions
-//! added to a topic that the group knows, and to a topic that is created, or created again, while a member subscribes
-//! to its name.
+//! `share.auto.offset.reset` applies only to partitions that exist when the group subscribes. All records of a later
+//! partition are newer than the subscription, so the group begins at its first offset (KAFKA-20742). That applies to
+//! partitions added to a topic that the group knows, and to a topic that is created, or created again, while a member
+//! subscribes to its name.
 //!
-//! Such a partition is *initializing* until the share coordinator has stored its start offset. It is not assigned until
-//! then, because the partition leader would apply `share.auto.offset.reset`.
+//! A new partition is *initializing* until the share coordinator has stored its start offset. An initializing partition
+//! is not assigned, because the partition leader would apply `share.auto.offset.reset` to it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -30,8 +30,8 @@ pub trait EpochRecord {
     fn metadata_hash(&self) -> i64;
 }
 
-/// The epochs and members of a consumer, share or streams group. A draft clones the group to change it, so persistent
-/// maps keep cloning cheap at any size.
+/// The epochs and members of a consumer, share or streams group. The maps are persistent (they share structure), so
+/// that a `Draft` can clone a group of any size cheaply.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Membership<E, M: StoredMember> {
     pub(crate) epoch: Option<E>,

@@ -1,8 +1,8 @@
 //! Divides tasks among members evenly, give or take one, and moves as few as possible. Active tasks are balanced
 //! overall, and stateful tasks, which cost more, are also balanced separately.
 //!
-//! A restarted application is a new member without tasks. It reports which tasks it has state for, and gets those back
-//! where there is a choice, because restoring a large state takes hours.
+//! A restarted application is a new member without tasks. The member reports the tasks whose state it has on disk, and
+//! gets those tasks back where balance allows, because restoring a large state takes hours.
 //!
 //! For the same reason a task stays on the member that has its state until the new owner has a copy. The new owner gets
 //! the task as a warm-up task meanwhile, and a later assignment completes the move.
@@ -143,8 +143,8 @@ impl<'a> Assignment<'a> {
         self.given[member].insert(Task { role, subtopology: subtopology.clone(), partition });
     }
 
-    /// Assigns active tasks. No member exceeds its share, and the shares add up to all tasks, so
-    /// each task finds a member.
+    /// Assigns active tasks. No member exceeds its quota (see [`Shares`]). The quotas add up to the number of tasks, so
+    /// every task is assigned.
     fn assign_active(&mut self, tasks: &[TaskId<'a>]) {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
@@ -157,7 +157,8 @@ impl<'a> Assignment<'a> {
                 _ => rest.push(*place),
             }
         }
-        // A member with too many tasks first loses the tasks whose state another process has.
+        // Active tasks stay with their owners, up to each owner's quota. An owner with too many tasks first loses those
+        // whose state is also in another process.
         let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
             match self.holder(&place, Holding::Task) {
@@ -190,8 +191,8 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Undoes moves to members that lack a task's state, if the previous holder has the state. The first `warmups` of
-    /// these moves become warm-up tasks; the others wait for later assignments.
+    /// Keeps a stateful task on its previous holder if the new owner's state has not caught up. For the first `warmups`
+    /// of these tasks, the new owner gets a warm-up task. The other moves wait for later assignments.
     fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
@@ -237,7 +238,8 @@ impl<'a> Assignment<'a> {
         threads
     }
 
-    /// Assigns one more standby of each task. A previous holder is preferred while it is within its share.
+    /// Assigns one more standby of each task. A member that had the task or its state is preferred, unless its quota is
+    /// used up.
     fn assign_standbys(&mut self, tasks: &[TaskId<'a>]) {
         let mut shares = Shares::new(tasks.len(), vec![0; self.members.len()]);
         let mut open = Vec::new();

@@ -90,7 +90,7 @@ fn check_topology(topology: &Topology) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// The tasks that a member reports as its own. `None` if its heartbeat lists none.
+/// The tasks that a member reports as its own. `None` if the heartbeat omits the task lists.
 pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
     let lists = [
         (Role::Active, request.active_tasks.as_ref()?),
@@ -108,8 +108,8 @@ pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that lost the response
-    /// with the new one, if it lists only tasks that are assigned to it.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted too, because the member may have missed
+    /// the response with the new epoch, provided that the heartbeat lists only tasks that are assigned to the member.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self
@@ -140,8 +140,8 @@ impl StreamsGroup {
         }
     }
 
-    /// Checks a commit from an earlier epoch: the member must have owned the task since then, so
-    /// that no other member has committed for it.
+    /// Checks a commit from an earlier epoch. The member must have owned the partition's active task since that epoch,
+    /// which guarantees that no other member has committed an offset for the partition in between.
     pub(in crate::groups) fn check_commit_of(
         &self,
         member: &Member,

@@ -144,7 +144,7 @@ impl<'a> Draft<'a> {
 
     /// Moves a member's current assignment one step towards its target assignment.
     pub(super) fn reconcile(&mut self, member_id: &Str, owned: Option<&Tasks>) {
-        // Members that come before the first assignment get the epoch 1, because 0 is for joining.
+        // Before the first assignment, members get epoch 1, because epoch 0 means that a member is joining.
         let epoch = self.group.assignment_epoch().max(1);
         let Some(member) = self.group.member(member_id).filter(|member| !member.is_reconciled_to(epoch)) else {
             return;

@@ -199,7 +199,7 @@ fn topology_status(
     Vec::new()
 }
 
-/// Appends the topics that the member is not authorized to create to the status about missing internal topics.
+/// Extends the `MissingInternalTopics` status with the topics that the member is not authorized to create.
 pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, topics: &[&Str]) {
     let is_about_missing = |status: &&mut Status| status.status_code == Condition::MissingInternalTopics as i8;
     if let Some(status) = response.status.iter_mut().flatten().find(is_about_missing).filter(|_| !topics.is_empty()) {
@@ -225,7 +225,7 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
 
 /// Returns the group's preferred heartbeat interval. It is short while the group rebalances or waits for internal
 /// topics, and then grows only gradually, so that a departed member's tasks move soon. Missing source topics do not
-/// shorten the interval, because clients stop waiting for them after two intervals.
+/// shorten the interval, because clients wait only two heartbeat intervals for those topics to appear.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
@@ -237,7 +237,7 @@ fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topi
     }
 }
 
-/// Makes sure that the sender is a member or may become one.
+/// Checks that the sender is a member with a valid epoch, or may join the group.
 fn admit(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,

@@ -3,8 +3,8 @@
 //! An application sends its topology: subtopologies with the topics that they read and keep state in. Each subtopology
 //! has as many tasks as its largest input topic has partitions. The coordinator asks for missing internal topics to be
 //! created, and as soon as all topics exist, it makes a target assignment. Members reconcile as in consumer groups: a
-//! task is revoked before another member gets it. Besides its active tasks, a member may keep copies of the state of
-//! others (standby tasks), and build up the state of tasks that will move to it (warm-up tasks).
+//! task is revoked before another member gets it. Besides its active tasks, a member may replicate the state of other
+//! members' tasks (standby tasks), and restore the state of tasks that will move to it (warm-up tasks).
 //!
 //! Everything but [`SoftState`] is durable. Reading order: `state::streams`, `topology`, `assignor`, `heartbeat`,
 //! `reconcile`, `serve`.

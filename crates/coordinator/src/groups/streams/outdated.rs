@@ -10,8 +10,8 @@ use crate::groups::state::streams::{Current, OUTDATED, Role, StreamsGroup, input
 use crate::groups::{Record, State};
 use crate::runtime::DeletedTopic;
 
-/// Returns the records that mark the active tasks that read a deleted topic as outdated, and that bump the epochs of
-/// their groups. Only groups for which `is_meant` returns true are affected.
+/// Marks every active task that reads a deleted topic as outdated, and bumps the epoch of its group. Returns the
+/// records to write. Only groups for which `is_meant` returns true are affected.
 pub(in crate::groups) fn decide_outdated_tasks(
     state: &State,
     deleted: &[DeletedTopic],

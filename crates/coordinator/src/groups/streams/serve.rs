@@ -136,8 +136,8 @@ impl Groups {
         Ok(response)
     }
 
-    /// Checks that a new streams group may use the group id. Committed offsets or an empty classic group do not prevent
-    /// that.
+    /// Checks that a new streams group may use the group id. An id that has only committed offsets or an empty classic
+    /// group is free.
     fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
         let group_id = &request.group_id;
         let stored = state.group(group_id);
@@ -270,8 +270,7 @@ impl Groups {
         ctx.reply(origin.request, Reply::DescribeStreamsGroup(Box::new(described)));
     }
 
-    /// Records whether internal topics were created. Members learn of it with their next
-    /// heartbeats.
+    /// Records whether internal topics were created. Members learn of a failure with their next heartbeats.
     pub(in crate::groups) fn on_topics_created(
         &mut self,
         ctx: &EventContext<'_>,

@@ -10,8 +10,8 @@ use super::topology::{TaskPlan, TopologyError};
 use crate::groups::consumer::hash_topics;
 use crate::groups::state::streams::StreamsGroup;
 
-/// The result of checking a topology against the cluster's topics. It is cached until either
-/// changes, so that the cost of a heartbeat does not grow with the topology.
+/// The result of checking a topology against the cluster's topics. The result is cached until the topology or its
+/// topics change, so that the cost of a heartbeat does not grow with the topology.
 #[derive(Debug)]
 pub(super) struct Survey {
     topology: Arc<StreamsGroupTopologyValue>,

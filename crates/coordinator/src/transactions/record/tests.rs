@@ -65,7 +65,7 @@ fn golden_bytes_are_kafkas() {
     assert_eq!(value.unwrap(), expected.concat());
 }
 
-/// Kafka 4.3 writes the same, without the last field: the epoch that the client had.
+/// Kafka 4.3 writes the same bytes, except for the last tagged field, which holds the client's previous epoch.
 #[test]
 fn a_client_with_new_epochs_is_stored_as_kafka_does() {
     let kafkas = bytes(

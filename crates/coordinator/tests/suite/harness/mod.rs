@@ -1,4 +1,4 @@
-//! What the tests of machines share.
+//! The harness that the tests of all coordinator state machines share.
 
 mod bench;
 pub mod consumer;
@@ -12,7 +12,7 @@ use raftsman_coordinator::groups::Groups;
 
 pub use bench::{Bench as BenchOf, RequestOutcome as RequestOutcomeOf, Seen as SeenOf};
 
-/// For the tests of groups.
+/// The test bench of the group coordinator.
 pub type Bench = BenchOf<Groups>;
 pub type Seen = SeenOf<Groups>;
 pub type RequestOutcome = RequestOutcomeOf<Groups>;

@@ -59,7 +59,7 @@ impl Line {
         }
     }
 
-    /// `a:b,c:d` as pairs.
+    /// Parses the value of `key`, such as `a:b,c:d`, into pairs.
     pub fn pairs(&self, key: &str) -> Vec<(Str, Str)> {
         let list = self.settings.get(key).map(String::as_str).unwrap_or_default();
         let pair = |item: &str| {
@@ -193,7 +193,7 @@ pub fn topic_id(number: u8) -> raftsman_types::Uuid {
     raftsman_types::Uuid([number; 16])
 }
 
-/// Bytes as written; `topics(a+b)` is a consumer's subscription.
+/// Returns the text as bytes, except that `topics(a+b)` is encoded as a consumer's subscription to these topics.
 fn blob(text: &str) -> Bytes {
     let Some(topics) = text.strip_prefix("topics(").and_then(|rest| rest.strip_suffix(')')) else {
         return Bytes::copy_from_slice(text.as_bytes());
@@ -208,7 +208,7 @@ fn blob(text: &str) -> Bytes {
     Bytes::from(bytes)
 }
 
-/// What happened, one line each, without the leading mark.
+/// Formats an effect for a transcript, without the leading `>`.
 pub fn show(seen: &Seen) -> String {
     let text = match seen {
         Seen::Wrote(record) => format!("write {}", show_record(record)),

@@ -54,7 +54,7 @@ impl TestedMachine for Groups {
     }
 }
 
-/// A heartbeat of the new protocol, from a member that knows its epoch or does not.
+/// Generates a ConsumerGroupHeartbeat line, whose member epoch may be right or wrong.
 fn beat() -> impl Strategy<Value = String> {
     let one_of = |texts: &'static [&'static str]| prop::sample::select(texts).prop_map(str::to_owned);
     let joins = one_of(&["topics=t", "topics=t,u", "regex=t|u", "topics=t instance=i"]);
@@ -78,7 +78,7 @@ fn line() -> impl Strategy<Value = String> {
     prop_oneof![3 => classic_line(), 1 => beat(), 1 => thread()]
 }
 
-/// A heartbeat of a Kafka Streams thread, from a member that knows its epoch or does not.
+/// Generates a StreamsGroupHeartbeat line, whose member epoch may be right or wrong.
 fn thread() -> impl Strategy<Value = String> {
     let one_of = |texts: &'static [&'static str]| prop::sample::select(texts).prop_map(str::to_owned);
     let joins = one_of(&["reads=t", "reads=t process=p", "reads=t instance=i", "reads=x"]);
@@ -166,7 +166,8 @@ impl Witness<Groups> for Leaders {
 }
 
 impl Leaders {
-    /// After each single record, every group is of one kind. Kafka could not load the log otherwise.
+    /// Checks after each record that no group id has records of two group types. Kafka could not load the log
+    /// otherwise.
     fn check_kinds(&mut self, record: &Record) {
         self.written.replay(record);
         for (id, group) in self.written.groups() {

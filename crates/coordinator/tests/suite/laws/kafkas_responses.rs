@@ -11,7 +11,7 @@ use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
 /// The cases in which our response deliberately differs from Kafka's.
 const DIFFERENCES: [(&str, &str, &str); 5] = [
-    // Kafka aborts the open transaction for a client that does not exist.
+    // Kafka aborts the open transaction here, although no client was ever given the sender's epoch.
     ("old Ongoing next", "init", "PRODUCER_FENCED"),
     ("new Ongoing next", "init", "PRODUCER_FENCED"),
     // The transaction may have timed out. Clients recover from this error, and not from INVALID_TXN_STATE.

@@ -1,12 +1,11 @@
-//! The laws of the runtime, which every machine has to keep whatever clients ask and the log does:
+//! The invariants ("laws") that every state machine must keep, for any sequence of requests and log failures:
 //!
-//! 1. The records in the log add up to the state, compacted or not.
+//! 1. Replaying the log, compacted or not, gives the shard's state.
 //! 2. Every request gets exactly one response.
 //! 3. Nothing leaves a shard before the write that it depends on is committed.
+//! 4. Once failures stop, all work in progress completes.
 //!
-//! 4. Once nothing fails any more, what is under way ends.
-//!
-//! A new machine joins them with a [`TestedMachine`].
+//! To test a new state machine against these invariants, implement [`TestedMachine`] for it.
 
 mod errands;
 mod groups;
@@ -40,7 +39,7 @@ trait TestedMachine: Machine {
     fn image() -> MetadataImage {
         MetadataImage::default()
     }
-    /// Waits until nothing is under way. All calls succeed.
+    /// Runs until no work is in progress, letting all calls succeed.
     fn settle(_bench: &mut BenchOf<Self>) -> Vec<SeenOf<Self>> {
         Vec::new()
     }

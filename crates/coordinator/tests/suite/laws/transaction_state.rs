@@ -82,7 +82,7 @@ fn line() -> impl Strategy<Value = String> {
 #[derive(Default)]
 pub struct Rules {
     stored: HashMap<Str, Arc<Transaction>>,
-    /// For each producer that was handed out, the producer that its client had sent.
+    /// For each producer id and epoch in a response, the producer id and epoch in the corresponding request.
     given: HashMap<(Life, ProducerId, i16), Option<TransactionalProducer>>,
     asked: HashMap<RequestId, (Life, Option<TransactionalProducer>)>,
     deaths: HashMap<Str, usize>,
@@ -126,13 +126,14 @@ impl Rules {
     fn check_owner(&mut self, request: RequestId, given: TransactionalProducer) {
         let (life, sender) = self.asked[&request].clone();
         if sender == Some(given) {
-            // An older client, which keeps its epoch.
+            // Before KIP-890, a client keeps its epoch when a transaction ends.
             return;
         }
         let owner = self.given.entry((life.clone(), given.id, given.epoch.0)).or_insert(sender);
         assert!(*owner == sender, "{given:?} of {life:?} went to {owner:?} and to {sender:?}");
         if sender.is_none() {
-            // The next client without a producer must get another one.
+            // Use a placeholder owner, so that the check fails if another client without a producer id gets the same id
+            // and epoch.
             *owner = Some(producer(-1, -1));
         }
     }

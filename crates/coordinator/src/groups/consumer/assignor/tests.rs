@@ -3,7 +3,7 @@ use super::*;
 const A: Uuid = Uuid([1; 16]);
 const B: Uuid = Uuid([2; 16]);
 
-/// `0 1 | B0` for the partitions 0 and 1 of A, and 0 of B.
+/// Formats each member's partitions. `A0 A1 B0` stands for partitions 0 and 1 of topic A, and partition 0 of topic B.
 fn shown(given: &[Partitions]) -> Vec<String> {
     let one = |partitions: &Partitions| {
         let each = partitions.iter().flat_map(|(topic, indexes)| {
@@ -27,7 +27,7 @@ fn assign(assignor: Assignor, members: &[Subscriber<'_>], counts: &[(Uuid, i32)]
     }
     let candidates = ids.iter().zip(&targets).zip(members).map(|((id, target), (_, topics, _))| Candidate {
         id,
-        // A name in capitals is that of a static member.
+        // A member whose name starts with a capital letter is static.
         instance_id: id.starts_with(char::is_uppercase).then_some(id),
         topics: Rc::new(topics.iter().copied().collect()),
         target: Some(target),
@@ -46,7 +46,7 @@ fn uniform_balances_and_moves_as_little_as_it_can() {
     assert_eq!(uniform(&[("a", &[A], &first), ("b", &[A], &[])], &[(A, 3)]), ["A0 A1", "A2"]);
     // The member with the extra partition keeps it.
     assert_eq!(uniform(&[("a", &[A], &[(A, 0)]), ("b", &[A], &[(A, 1), (A, 2)])], &[(A, 3)]), ["A0", "A1 A2"]);
-    // A topic grew, another is gone.
+    // Topic A has more partitions now, and topic B was deleted.
     assert_eq!(uniform(&[("a", &[A, B], &[(A, 0), (B, 0)]), ("b", &[A, B], &[(A, 1)])], &[(A, 4)]), ["A0 A2", "A1 A3"]);
     assert_eq!(uniform(&[("a", &[A], &[]), ("b", &[A], &[])], &[(A, 1)]), ["A0", ""]);
 }
@@ -68,7 +68,7 @@ fn range_gives_equal_numbers_of_all_topics_to_one_member() {
 
 #[test]
 fn uniform_prefers_members_that_will_hear_of_it_first() {
-    // Members of A, each with the seconds until its next heartbeat and what it has.
+    // Each member subscribes to A, and is given as the seconds until its next heartbeat and its partitions.
     let assign = |members: &[(u64, &[i32])], count: i32| {
         let ids: Vec<Str> = (0..members.len()).map(|index| Str::from(index.to_string())).collect();
         let targets: Vec<Partitions> =
@@ -88,7 +88,7 @@ fn uniform_prefers_members_that_will_hear_of_it_first() {
             &ReplicaRacks::new(),
         ))
     };
-    // The partitions 6 and 7 are left behind.
+    // Partitions 6 and 7 have no owner, and go to the members whose next heartbeats come first.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (0, &[4, 5])], 8), ["A0 A1", "A2 A3 A7", "A4 A5 A6"]);
     // The last member has just joined, and gets a partition from the member whose next heartbeat comes first.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (3, &[4, 5]), (0, &[])], 6), ["A0 A1", "A2", "A4 A5", "A3"]);
@@ -121,7 +121,7 @@ fn uniform_gives_members_partitions_in_their_racks() {
     assert_eq!(new(&["x", "y", "z"], "y z x"), ["A2", "A0", "A1"]);
     assert_eq!(new(&["x", "y", "z"], "z"), ["", "", "A0"]);
     assert_eq!(new(&["", "x"], "x y"), ["A1", "A0"]);
-    // Equal shares come first.
+    // Balance takes precedence over rack locality.
     assert_eq!(new(&["x", "y"], "y y y y"), ["A0 A1", "A2 A3"]);
 }
 

@@ -144,7 +144,7 @@ impl ConsumerGroup {
         self.totals().owners > 0 || !self.totals().held.is_empty()
     }
 
-    /// The partitions in a member's target that it has to wait for, because others still have them.
+    /// The partitions in a member's target assignment that other members still own or are revoking.
     pub(crate) fn taken_from<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (Uuid, i32)> {
         let target = member.target.iter().flat_map(|target| target.iter());
         let wanted = target.flat_map(|(topic, indexes)| indexes.iter().map(move |index| (*topic, *index)));
@@ -222,7 +222,7 @@ impl Current {
         topics.flat_map(|(topic, partitions)| partitions.keys().map(move |index| (*topic, *index)))
     }
 
-    /// The epoch in which the member got a partition that it still has.
+    /// The epoch in which the partition was assigned to the member. `None` if the member does not hold the partition.
     pub(crate) fn held_since(&self, topic: &Uuid, partition: i32) -> Option<i32> {
         let since = |held: &Held| held.get(topic)?.get(&partition).copied();
         since(&self.assigned).or_else(|| since(&self.revoking))

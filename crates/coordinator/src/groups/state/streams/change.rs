@@ -192,8 +192,8 @@ fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     }
 }
 
-/// Decodes a member state in Kafka's numbering or in that of earlier Raftsman releases, which is lower by one. Whether
-/// tasks are pending revocation resolves the ambiguity.
+/// Decodes a member state. Kafka's codes start at 1 and those of earlier Raftsman releases at 0, so the codes 1 and 2
+/// are ambiguous. They mean `Unrevoked` only if the member has tasks pending revocation.
 fn member_state(number: i8, revoking: &Held) -> MemberState {
     match number {
         0..=3 if !revoking.is_empty() => MemberState::Unrevoked,

@@ -26,8 +26,8 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Whether another member blocks this one from getting a task. A task is active on one member
-    /// only, and a process has it in one role only.
+    /// Whether another member prevents `member` from getting `task`. A task can be active on only one member, and a
+    /// process can have a task in only one role.
     pub(crate) fn is_taken(&self, task: &Task, member: &Member) -> bool {
         let own = |role| {
             let task = Task { role, ..task.clone() };

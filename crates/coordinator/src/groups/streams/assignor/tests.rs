@@ -3,7 +3,7 @@ use super::*;
 
 const ROLES: [(&str, Role); 3] = [("s", Role::Standby), ("w", Role::Warmup), ("", Role::Active)];
 
-/// The plan `a=3 b=2!`, where `!` marks a subtopology with state.
+/// Parses a plan such as `a=3 b=2!`: the task count of each subtopology, where `!` marks a stateful subtopology.
 fn plan(text: &str) -> TaskPlan {
     let work = |word: &str| {
         let (id, tasks) = word.split_once('=').unwrap();
@@ -13,9 +13,9 @@ fn plan(text: &str) -> TaskPlan {
     text.split_whitespace().map(work).collect()
 }
 
-/// Members of a group from `1:a0,a1s,b0=7 2:b0`: the process, and the tasks that the member had
-/// (`s` for standby), or of which it has the state up to an offset. `w` marks a warm-up task. A
-/// process with `+` reports its lag, and its changelogs end at 9.
+/// Runs the assignor and formats the result. `members` looks like `1:a0,a1s,b0=7 2:b0`: each word is a member's process
+/// id and previous tasks. The suffix `s` marks a standby task, `w` a warm-up task, and `=7` state on disk up to offset
+/// 7. A process whose id ends in `+` reports its lag, and its changelogs end at offset 9.
 fn assigned(members: &str, plan_text: &str, standbys: usize) -> String {
     let place = |word: &str| {
         let (subtopology, partition) = word.split_at(1);
@@ -115,10 +115,10 @@ fn a_task_moves_when_its_next_member_has_the_state() {
         // Two tasks warm up at a time, and warm-ups in progress continue.
         ("1+:a0,a1,a2,a3,a4,a5 2+:", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a3w,a4w"),
         ("1+:a0,a1,a2,a3,a4,a5 2+:a4w,a5w", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a4w,a5w"),
-        // There is nothing to wait for if nobody has the state, or the same process has it.
+        // A task needs no warm-up if no member has its state, or if the new owner's process has the state.
         ("1+: 2+:a1w", "a=2!", 0, "a0 a1"),
         ("1+:a0,a1 1+:", "a=2!", 0, "a0 a1"),
-        // The task of a member that has gone runs on its standby copy meanwhile.
+        // A departed member's task runs on the member with its standby until the new owner has warmed up.
         ("1+:a0,a1s 2+:", "a=2!", 1, "a0,a1 a0s,a1w"),
     ];
     for (members, plan, standbys, expected) in cases {
