@@ -1,4 +1,4 @@
-//! The audit log's lines for changes that do not pass through the controller.
+//! Writes audit log entries for changes that do not pass through the controller.
 
 use raftsman_metadata::Authorizer;
 use raftsman_types::Caller;

@@ -1,4 +1,4 @@
-//! Reads records within a response's part of the memory budget, for Fetch and ShareFetch.
+//! Reads records for Fetch and ShareFetch within the memory that the response has reserved.
 
 use raftsman_net::Reservation;
 use raftsman_replica::{FetchError, FetchRead, Fetched};
@@ -17,7 +17,8 @@ pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>
     let has_more =
         fetched.diverging.is_none() && !fetched.is_pending && fetched.next_offset < fetched.end_for(read.isolation);
     if read.at_least_one && fetched.is_empty() && has_more {
-        // The size of a batch from object storage is unknown. Nothing is reserved for it, as it is already cached.
+        // The size of a batch from object storage is unknown. No memory is reserved for such a batch, because it is
+        // already in the cache.
         if !memory.reserve_batch(fetched.oversized_bytes.unwrap_or(0)) {
             return Ok((fetched, false));
         }

@@ -87,7 +87,7 @@ impl<S: Node> Context<S> {
         }
     }
 
-    /// The bit field of what this client may do to the resource (KIP-430).
+    /// The bit field of the operations that this client is authorized to perform on the resource (KIP-430).
     pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
         self.authorizer().authorized_operations(&self.state.metadata().load(), &self.caller, resource)
     }

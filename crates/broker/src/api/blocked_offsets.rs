@@ -5,14 +5,15 @@ use parking_lot::Mutex;
 use raftsman_replica::Isolation;
 use raftsman_types::{Offset, TopicIdPartition};
 
-/// How long a timestamp is used without reading its batch again. An unclean election may replace the batch.
+/// How long a cached batch timestamp is trusted before the batch is read again. Timestamps expire because an unclean
+/// leader election may replace the batch.
 const VALID_FOR: Duration = Duration::from_secs(5);
-/// How long after the last read an offset is still reported.
+/// How long [`BlockedOffsets::latest`] still reports an offset after its batch was last read.
 const REPORTED_FOR: Duration = Duration::from_secs(30);
 const MAX_ENTRIES: usize = 50_000;
 
-/// The offsets at which consumers wait for a delayed batch, so that their fetches do not read the batch repeatedly.
-/// An entry can only postpone a read, and never makes a batch due.
+/// Caches the timestamps of the batches that consumers wait for because of `delivery.delay.ms`, so that their fetches
+/// do not read those batches repeatedly. A stale entry can only postpone a read, and never causes early delivery.
 #[derive(Default)]
 pub struct BlockedOffsets(Mutex<HashMap<Position, Entry>>);
 
@@ -42,7 +43,8 @@ impl BlockedOffsets {
         entries.insert((at, offset, isolation == Isolation::ReadCommitted), entry);
     }
 
-    /// For each partition, the latest timestamp at which a fetch has recently stopped, and its offset.
+    /// For each partition, the timestamp and offset of a delayed batch at which a fetch has recently stopped. If there
+    /// are several such batches, returns the one with the latest timestamp.
     pub fn latest(&self) -> BTreeMap<TopicIdPartition, (i64, Offset)> {
         let mut entries = self.0.lock();
         let now = Instant::now();

@@ -1,13 +1,14 @@
 //! Impersonation: lets the console send requests with its user's permissions. The REST proxy does the same, with its
 //! own client id and list of allowed APIs.
 //!
-//! The console connects as a node, because it has neither its user's key nor, after authentication, the password. The
-//! console's client id names the user, and includes its broker's incarnation id, which no client is told. Brokers trust
-//! the name only with that id, from principals that may act as a node, and for the requests that the console sends:
-//! clients often share the inter-broker listener. Handlers, logs and metrics see only [`CLIENT_ID`].
+//! The console authenticates as a node, because it does not have its user's private key and does not keep the password.
+//! The console's client id names the user, and includes the incarnation id of the console's broker, which is never sent
+//! to clients. Clients often share the inter-broker listener, so a broker trusts the user name only if the incarnation
+//! id is valid, the principal may act as a node, and the API is one that the console uses. Handlers, logs and metrics
+//! see only [`CLIENT_ID`].
 //!
-//! A broker that does not authenticate uses its client id to distinguish itself from other
-//! anonymous clients, whose ACLs would otherwise apply to it. Every broker does the same for [`SAMPLING_REQUESTS`].
+//! A broker that connects without authentication is recognized by its client id, so that the ACLs of anonymous clients
+//! do not apply to the broker. For [`SAMPLING_REQUESTS`], authenticated brokers are recognized in the same way.
 
 use std::net::IpAddr;
 
@@ -18,7 +19,7 @@ use raftsman_types::{Caller, IncarnationId, Principal};
 use super::{BrokerState, CloseReason};
 use crate::peers::is_of_broker;
 
-/// The client id of the console, also for quotas.
+/// The client id of the console. Quotas for this client id apply to the console's requests.
 pub(super) const CLIENT_ID: &str = "raftsman-console";
 
 /// The APIs that the console may use on behalf of a user.

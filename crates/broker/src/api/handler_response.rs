@@ -3,7 +3,8 @@ use std::time::Duration;
 use raftsman_net::Reservation;
 use raftsman_protocol::{AnyMessage, Message};
 
-/// A handler's result. Most handlers never throttle and return just the response, which converts into this.
+/// A handler's response, with its throttle time and memory reservation. Most handlers need neither, and return a plain
+/// response that is converted with `From`.
 pub struct HandlerResponse<R> {
     /// `None` if the client expects no response, as for a produce request with acks=0.
     pub response: Option<R>,

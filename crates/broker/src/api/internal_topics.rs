@@ -1,4 +1,4 @@
-//! Creates the topics that coordinators keep their records in, when the first client needs them.
+//! Creates the internal topics of the group, transaction and share coordinators on first use.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,10 +1,10 @@
 //! Delays responses until metadata that this broker has received is visible to request handlers.
 //!
-//! Replicas apply new metadata before request handlers see it, so they may briefly reject a partition that Metadata
-//! responses still list. A rejected client refreshes its metadata, so the error is delayed until that refresh would
-//! show the change. Otherwise the client could miss a topic's deletion, and skip records by reusing its old offsets
-//! after the topic is recreated. It could also be sent back to this broker as the leader, after which librdkafka does
-//! not refresh again for a second.
+//! Replicas apply new metadata before request handlers see it, so a replica may briefly reject a request for a
+//! partition that Metadata responses still list. A rejected client refreshes its metadata, so the error is delayed
+//! until that refresh would show the change. Otherwise the client could miss a topic's deletion, and skip records by
+//! reusing its old offsets after the topic is recreated. The client could also be sent back to this broker as the
+//! leader, after which librdkafka does not refresh again for a second.
 
 use std::time::Duration;
 

@@ -11,8 +11,8 @@ use crate::schemas::validation::KnownSchemas;
 /// The state shared by all produce requests of one connection.
 #[derive(Default)]
 pub struct ProduceHistory {
-    /// The rejected batches of idempotent producers. The in-flight batches that follow one get the same error, rather
-    /// than OUT_OF_ORDER_SEQUENCE_NUMBER.
+    /// The rejected batches of idempotent producers. In-flight batches that follow a rejected batch get its error,
+    /// rather than OUT_OF_ORDER_SEQUENCE_NUMBER.
     pub rejected_batches: Mutex<RejectedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,
@@ -23,9 +23,9 @@ pub struct ProduceHistory {
     pub registry_failure: Mutex<Option<(Instant, String)>>,
 }
 
-/// Keeps a connection's appends in request order. Most requests append immediately. A request that waits for a
-/// transaction coordinator or a schema check, or that yields, blocks later requests, which would otherwise arrive at
-/// the log with a gap in their sequence numbers.
+/// Keeps a connection's appends in request order. Most requests append immediately. If a request yields, or waits for a
+/// transaction coordinator or a schema check, later requests queue behind it. Otherwise their batches would reach the
+/// log with a gap in the sequence numbers.
 #[derive(Default)]
 pub struct ProduceQueue {
     length: AtomicUsize,

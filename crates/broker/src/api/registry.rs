@@ -1,4 +1,4 @@
-//! All APIs that this broker serves, and how a frame reaches its handler.
+//! The table of all APIs that this broker serves, and the dispatch of request frames to their handlers.
 
 use std::net::IpAddr;
 use std::pin::{Pin, pin};
@@ -60,9 +60,9 @@ pub(super) struct Call {
 /// - `asks [Read Topic, ..]`: the handler checks these, because they depend on the request's items
 ///   or come after another check. Debug builds panic if it asks for another permission, and a test fails
 ///   unless `tests::rejections` shows a denial for each.
-/// - `open`: none.
-/// - `forwarded`: the active controller checks those in its own table, `decide/admin/mod.rs`.
-///   It does so as well for what a handler forwards.
+/// - `open`: this node checks no permission.
+/// - `forwarded`: the active controller checks the permissions in its own table, `decide/admin/mod.rs`.
+///   The controller also checks the requests that a handler forwards.
 macro_rules! api {
     (forwarded $key:path, $versions:expr, $module:ident::$request:ident) => {
         api!($key, $versions, admin::forward::<raftsman_protocol::messages::$module::$request>, open)

@@ -1,9 +1,9 @@
 //! Rejects requests until this broker has joined its cluster. Serving them would show a cluster without topics. Holding
 //! them would keep clients from trying other brokers, possibly for hours if the controller quorum is down.
 //!
-//! A Metadata request for named topics gets LEADER_NOT_AVAILABLE, which every client retries. Other requests, except
-//! ApiVersions, have no error that all clients retry. They close the connection, so that the client tries another
-//! broker.
+//! A Metadata request for named topics gets LEADER_NOT_AVAILABLE, which every client retries. ApiVersions is served as
+//! usual. Other APIs have no error that all clients retry, so the broker closes the connection and the client tries
+//! another broker.
 
 use raftsman_net::Dispatched;
 use raftsman_protocol::ApiKey;

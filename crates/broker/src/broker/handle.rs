@@ -19,7 +19,7 @@ const GENERATION_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a controlled shutdown waits after losing contact with the controllers, before the broker stops anyway. The
 /// wait is short because the whole cluster may be shutting down.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
-/// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
+/// How long a controlled shutdown waits for records that were acknowledged with acks=1 to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a broker keeps running after all its log directories have failed, so that a heartbeat can report the
 /// failure.
@@ -175,8 +175,8 @@ impl BrokerHandle {
         let replicas = &self.state.replicas;
         let until = Instant::now() + COMMIT_TIMEOUT;
         join_all(replicas.partitions().into_iter().map(|at| replicas.wait_for_acked_commit(at, until))).await;
-        // Advance each log directory's generation counter, which the controller records at shutdown. The timeout keeps
-        // a stalled disk from delaying the shutdown.
+        // Advance each log directory's generation, the counter that reveals a restore from an older copy. The
+        // controller records the generations at shutdown. The timeout keeps a stalled disk from delaying the shutdown.
         let replicas = replicas.clone();
         let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
         if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {

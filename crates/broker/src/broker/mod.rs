@@ -25,7 +25,7 @@ pub struct BoundListener {
 
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// A listener is configured but not bound, or the other way round.
+    /// A listener is configured but not bound, or bound but not configured.
     #[error("listener {0} is not both configured (listeners, advertised.listeners) and bound")]
     Listener(Arc<str>),
     #[error("log directory {path}: {error}", path = path.display())]

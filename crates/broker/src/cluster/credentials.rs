@@ -39,7 +39,8 @@ impl Credentials for MetadataCredentials {
 }
 
 /// Returns a secret that all nodes share: the lowest directory id of the first broker. That id is random and survives
-/// restarts and disk failures. Only DescribeQuorum reveals it, which requires the same permission as listing users.
+/// restarts and disk failures. Only DescribeQuorum reveals the id, and that API requires the same permission as listing
+/// users.
 fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
     let broker = image.brokers.values().next()?;
     broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()

@@ -1,4 +1,4 @@
-//! The boot id, which each operating system reports differently.
+//! Reads the kernel's boot id, which each operating system reports differently.
 
 use std::io;
 use std::process::Command;

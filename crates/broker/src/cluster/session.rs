@@ -39,12 +39,12 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn take_longest_flush(&self) -> Option<Duration>;
     /// Whether the controller may compare this broker's delays with other brokers' to detect slow nodes.
     fn is_comparable(&self) -> bool;
-    /// Whether the metadata relies on replicas that this broker does not have. The broker then registers again before
-    /// it may be unfenced.
+    /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
+    /// report them, before it may be unfenced.
     fn has_missing(&self) -> bool;
-    /// The replicas that the metadata relies on and this broker does not have.
+    /// The replicas that the metadata expects on this broker, but that are missing.
     fn missing(&self) -> MissingReplicas;
-    /// The generations of the online log directories.
+    /// The generation counter of each online log directory, which reveals a restore from an older copy.
     fn generations(&self) -> Generations;
     /// Whether a leader election is waiting for this broker to report the state of its logs.
     fn has_log_reports(&self) -> bool;
@@ -53,8 +53,9 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn resend_log_reports(&self);
 }
 
-/// For how many session timeouts a broker retries after DUPLICATE_BROKER_REGISTRATION before it fails. A crashed
-/// process's session would have expired by then, so another running broker must have the same `node.id`.
+/// The number of session timeouts for which registration is retried after DUPLICATE_BROKER_REGISTRATION, before the
+/// broker fails. A crashed process's session would have expired by then, so another running broker must have the same
+/// `node.id`.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
 /// Measures how long registration has been failing with DUPLICATE_BROKER_REGISTRATION. Holds the times of the first and
@@ -89,7 +90,7 @@ pub(crate) struct Session {
 enum StreamEnd {
     /// The controller does not know this registration (any more).
     RegisterAgain,
-    /// The metadata relies on replicas that this broker does not have.
+    /// Replicas that the metadata expects on this broker are missing.
     ReplicasMissing,
     Broken(AttemptError),
 }
@@ -251,7 +252,8 @@ impl Session {
                     }
                 }
                 // A fenced broker reports each new metadata version immediately, to be unfenced once it catches up. An
-                // unfenced broker reports it soon, because controlled shutdowns of other brokers wait for that.
+                // unfenced broker reports the version within `HURRIED_INTERVAL`, because controlled shutdowns of other
+                // brokers wait for the report.
                 Ok(()) = images.changed() => if self.broker_status.snapshot().unfenced && !self.observer.has_log_reports() {
                     ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
                     continue;

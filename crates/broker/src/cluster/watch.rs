@@ -15,7 +15,8 @@ use tonic::Streaming;
 use super::BrokerStatus;
 use super::controller::{AttemptError, Controllers, Purpose, classify};
 
-/// The size of the largest entry that is replayed on the thread that sends heartbeats.
+/// Metadata entries up to this size are replayed on the thread that sends heartbeats. Larger entries are replayed on a
+/// blocking thread.
 const MAX_INLINE_BYTES: usize = 16 << 10;
 /// The maximum size of one metadata update. Snapshot chunks and log entries are much smaller than this.
 const MAX_UPDATE_BYTES: usize = 16 << 20;
@@ -150,7 +151,7 @@ impl MetadataWatch {
     }
 
     async fn apply(&mut self, update: MetadataUpdate) -> Result<(), WatchError> {
-        // An update from a newer version has unknown content. Skipping it would be unsafe.
+        // An empty `update` is a kind of update that only a newer release knows. Skipping it would be unsafe.
         match update.update.ok_or(ConvertError::UnknownRecord)? {
             Update::Snapshot(part) => self.take_snapshot_part(SnapshotPart::from_bytes(part)?).await?,
             Update::Batch(batch) => {

@@ -10,7 +10,8 @@ pub struct MemoryBudgets {
     pub recent_batches: usize,
     /// The memory for appended batches that have not been written to their segments yet.
     pub pending_appends: usize,
-    /// The replication credit that all streams together may grant beyond their minimum.
+    /// The flow-control credit (bytes in flight) that replication streams may grant beyond their minimum, summed over
+    /// all streams.
     pub replication: usize,
     /// `log.cleaner.dedupe.buffer.size`.
     pub compaction: usize,
@@ -40,7 +41,8 @@ impl MemoryBudgets {
         let part = |divisor: usize, min_mib: usize, max_mib: usize| {
             limit.map_or(max_mib * MIB, |limit| (limit / divisor).clamp(min_mib * MIB, max_mib * MIB))
         };
-        // Beyond 64 MiB, the memory for batches grows more slowly, in favor of the page cache.
+        // Beyond 64 MiB, `recent_batches` and `pending_appends` grow more slowly with the limit, to leave memory for
+        // the page cache.
         let batches = |divisor: usize| part(32, 1, 64).max((limit.unwrap_or(0) / divisor).min(1024 * MIB));
         MemoryBudgets {
             limit,

@@ -49,7 +49,7 @@ pub struct BrokerConfig {
     pub controller_security: Security,
     /// Where controllers listen: `controller.quorum.voters` or `controller.quorum.bootstrap.servers`, host and port.
     pub controller_endpoints: Vec<(String, u16)>,
-    /// `log.dirs`. The server has formatted them; the broker locks them.
+    /// `log.dirs`. The `server` crate has already formatted these directories, and the broker locks them.
     pub log_dirs: Vec<PathBuf>,
     /// `num.replica.alter.log.dirs.threads`. `None` means one thread per log directory.
     pub mover_threads: Option<usize>,
@@ -97,7 +97,8 @@ pub struct BrokerConfig {
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
-    /// Whether `fetchers` is a default, which is lowered in a large cluster.
+    /// Whether `fetchers` is the default value rather than a configured one. Only the default is lowered in a large
+    /// cluster.
     pub scales_fetchers: bool,
     /// `num.io.threads`.
     pub io_threads: usize,

@@ -1,8 +1,9 @@
 //! Deletes obsolete records from `__share_group_state` if the topic is not compacted, as after a takeover from Kafka.
 //!
-//! Compaction would lose Kafka's updates. Instead, one round writes all states of a partition
-//! again, and the next round deletes the records before them. The pause lets the new snapshots
-//! reach the disks, whatever the topic's durability.
+//! Compaction cannot be used, because Kafka writes incremental update records, of which compaction would keep only the
+//! last. Instead, one round writes a new snapshot of every share-partition, and the next round deletes the records
+//! before those snapshots. The pause between rounds lets the snapshots reach the disks, whatever the topic's
+//! durability.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -64,8 +65,8 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
     next
 }
 
-/// Rewrites all states if most of the log is obsolete. Returns an offset at or above which the log has a committed
-/// snapshot of every state.
+/// Writes a new snapshot of every share-partition if most of the log is obsolete. Returns the offset below which
+/// records may be deleted, because every share-partition has a committed snapshot at or above that offset.
 async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Option<Offset>, ErrorCode> {
     // Read the log end before listing the keys, so that any state created after the listing lies above that end.
     let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };

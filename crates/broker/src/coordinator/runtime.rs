@@ -126,7 +126,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// The shard of this group or transactional id, if this broker leads it.
+    /// The shard of this group or transactional id, if this broker leads the shard's partition.
     pub fn driver_of(&self, name: &str) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
         let image = self.image();
         let topic = image.topic_by_name(M::TOPIC).ok_or(ErrorCode::NotCoordinator)?;
@@ -139,7 +139,7 @@ impl<M: Machine> Runtime<M> {
     }
 
     /// Waits a limited time if the shard for `name` is about to become active on this broker. Waiting is better than
-    /// returning an error, after which clients would back off for longer and some would not retry.
+    /// returning an error, because clients back off for longer than the wait, and some clients do not retry.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
@@ -184,7 +184,7 @@ impl<M: Machine> Runtime<M> {
         self.timer.expect(incidents.next_deadline());
     }
 
-    /// Logs the summaries that are due, and returns when the next one is.
+    /// Logs the summaries of suppressed log lines that are due, and returns when the next summary is due.
     pub fn log_summaries(&self) -> Option<MonotonicTime> {
         let mut incidents = self.incidents.lock();
         incidents.summaries(self.clock.monotonic()).iter().for_each(Line::log);

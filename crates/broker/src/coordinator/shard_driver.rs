@@ -26,7 +26,7 @@ const COMMIT_WAIT: Duration = Duration::from_secs(10);
 /// The backoff before waiting for a commit again, after a timeout or because there were too few in-sync replicas.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
 
-/// The machine's reply, or an error of the coordinator itself.
+/// The state machine's reply, or an error from the runtime, such as NOT_COORDINATOR or a timeout.
 pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
 
 /// Drives the shard of one coordinator partition that this broker leads, for one leader epoch.

@@ -102,8 +102,8 @@ impl TransactionService {
         !image.brokers.is_empty() && features::brokers_without(&image, features::TRANSACTION_VERSION).is_empty()
     }
 
-    /// Handles a request if this broker coordinates its transactional ID. Waits for a newly elected coordinator to
-    /// load, because clients would back off for longer.
+    /// Handles a request if this broker coordinates its transactional ID. If the shard is still loading, waits instead
+    /// of returning an error, because a client's retry backoff would take longer.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let Some(id) = request.transactional_id() else { return request.rejection(ErrorCode::InvalidRequest) };
         self.runtime.wait_for_shard(id).await;
@@ -114,9 +114,9 @@ impl TransactionService {
         response.unwrap_or_else(|error| request.rejection(error))
     }
 
-    /// Asks the coordinator of a producer's transaction, on whichever broker, to verify or add
-    /// partitions. Waits some seconds for a coordinator that is moving. Each partition has its own
-    /// outcome; NONE means that it is part of the open transaction.
+    /// Asks the producer's transaction coordinator, which may be on another broker, to verify or add partitions.
+    /// Retries for a few seconds while the coordinator is moving. Returns an error code for each partition, where NONE
+    /// means that the partition is part of the open transaction.
     pub async fn join(&self, asked: AddPartitions) -> Vec<(Partition, ErrorCode)> {
         let asked_at = Instant::now();
         loop {

@@ -6,8 +6,8 @@
 //! | logs are newer than the metadata | `status`, with the position in `stored` | all nodes | by confirmation |
 //! | the object storage has a second writer | `writers` | all nodes | by confirmation |
 //!
-//! Each broker sends its clock and its suspensions to the active controller every second, and gets
-//! those of the cluster in return.
+//! Every second, each broker sends its wall-clock time and its suspensions to the active controller. The response
+//! contains the suspensions of the whole cluster.
 
 mod status;
 mod stored;

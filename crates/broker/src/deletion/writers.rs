@@ -53,7 +53,7 @@ struct Checks {
     last: Option<(Instant, Result<Checked, BucketError>)>,
     /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
-    /// For each writer whose marker shows newer metadata than this broker has, when that was first seen.
+    /// When each writer's marker was first seen to have newer metadata than this broker has.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
@@ -175,7 +175,7 @@ impl GuardedBucket {
             obsolete.append(&mut own);
         }
         // This broker may be a copy of an earlier broker with the same ID that is still running. Delay deletions, so
-        // that the original has time to see this broker's marker and contest it.
+        // that the original has time to see this broker's marker and to set `is_contested` in its own marker.
         let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()
@@ -221,7 +221,8 @@ impl GuardedBucket {
             match marker.origin(image) {
                 WriterOrigin::Registered if has_own_id => sorted.own.push(marker),
                 WriterOrigin::Registered => {}
-                // A confirmed marker is safe to delete, because a writer that still runs stores a new one.
+                // A marker covered by an operator's confirmation is safe to delete, because a writer that still runs
+                // stores a new marker.
                 _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
                 WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),

@@ -1,4 +1,5 @@
-//! Requests to other brokers in Kafka's protocol, for what is neither replication nor metadata.
+//! Sends requests to other brokers in Kafka's protocol, such as transaction markers and share state. Replication and
+//! metadata use gRPC instead.
 //!
 //! A connection serves one request at a time. While a request is in flight, later ones for the same
 //! broker are batched.

@@ -1,7 +1,7 @@
 //! One thread for work on large schemas and values.
 //!
-//! The allocator keeps up to 64 MiB of freed memory for each thread that has used it. On a pool of
-//! threads, such work would therefore add up even if it ran one piece at a time.
+//! The allocator keeps up to 64 MiB of freed memory for each thread. On a thread pool, that retained memory would add
+//! up across the threads, even if only one job ran at a time.
 
 use std::sync::{Arc, LazyLock, mpsc};
 

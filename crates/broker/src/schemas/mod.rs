@@ -42,7 +42,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The backoff after a failed read or write of `_schemas`. A metadata update ends the backoff early.
 const RETRY: Duration = Duration::from_millis(200);
 
-/// Creates a topic as this node. Returns the reason if that fails.
+/// Creates a topic with this node's own permissions. Returns an error message if the creation fails.
 pub(crate) type OwnTopicCreator = Arc<dyn Fn(CreatableTopic) -> BoxFuture<'static, Option<String>> + Send + Sync>;
 
 /// Why the registry's current state is unavailable.

@@ -1,9 +1,9 @@
-//! Checks the records of a batch against the registry, for topics that ask for it. Nothing here
-//! awaits; `api/data/produce_schemas.rs` decides which check runs where.
+//! Checks the records of a batch against the schema registry, for topics that enable schema validation. This module is
+//! synchronous. `api/data/produce_schemas.rs` decides which check runs on which thread.
 //!
-//! A [`FullCheck`] searches the registry, parses schemas and decodes payloads, so it does not run
-//! on a network thread. Its connection remembers the schemas that passed as [`KnownSchemas`], and a
-//! [`QuickCheck`] compares later batches only with those.
+//! A [`FullCheck`] searches the registry, parses schemas and decodes payloads, so it does not run on a network thread.
+//! The producer's connection caches the schemas that passed in [`KnownSchemas`], and a [`QuickCheck`] compares later
+//! batches only with that cache.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,8 +32,8 @@ pub const MAX_TIME: Duration = Duration::from_secs(5);
 /// One use of a schema in a topic. The `usize` is 0 for record keys and 1 for record values.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
-/// A connection's cache of the schemas that are registered under the subjects that their topics require. It is valid
-/// for one revision of the registry.
+/// A connection's cache of the schemas that passed the subject check: each is registered under the subject that the
+/// topic requires. The cache is valid for one revision of the registry.
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,

@@ -1,8 +1,8 @@
 //! Dead-letter queues of share groups (KIP-1191).
 //!
-//! The share coordinator first stores that the records are undeliverable. They are then written to
-//! the queue, and finally archived. A new leader can therefore resume the work: it may duplicate
-//! records, but loses none.
+//! The leader first stores in the share coordinator that the records are undeliverable. It then writes the records to
+//! the dead-letter topic, and finally archives them. A new leader can therefore resume the work: dead letters may be
+//! duplicated, but none are lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +36,7 @@ const PORTION_BYTES: usize = 1 << 20;
 /// Keeps the read for a few original records small. A read always returns at least one batch.
 const READ_BYTES_PER_RECORD: usize = 16 * 1024;
 
-/// The offset of a record that was given up, and the record unless it is deleted or corrupt.
+/// The offset of a rejected or undeliverable record, and the record itself unless it is deleted or corrupt.
 type Original = (Offset, Option<Record>);
 
 /// Finds, creates and writes to the dead-letter topics of share groups.
@@ -80,8 +80,8 @@ impl DeadLetterTopics {
         }
     }
 
-    /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow
-    /// it.
+    /// Finds the topic, partition and leader that receive a group's dead letters from the source `partition`. Creates
+    /// the topic if it is missing and the settings allow that.
     async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, DeadLetterError> {
         let image = self.peers.image();
         let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).unwrap_or_default();
@@ -265,8 +265,9 @@ impl Driver {
         Ok((to, batch, last))
     }
 
-    /// Reads the original records, and returns them with the last offset that the read covers. Members also acquire
-    /// transaction markers and the offsets of compacted records, which are omitted.
+    /// Reads the original records, and returns them with the last offset that the read covers. The range may include
+    /// transaction markers and offsets that compaction has removed, because members acquire those too. They are omitted
+    /// from the result.
     async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Original>, Offset), DeadLetterError> {
         let unreadable = |last: Offset| Ok(((letters.first..=last).map(|offset| (offset, None)).collect(), last));
         let count = usize::try_from(letters.last - letters.first + 1).unwrap_or(usize::MAX);

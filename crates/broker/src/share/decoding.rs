@@ -1,5 +1,5 @@
-//! The work that needs the records inside batches: reading keys and timestamps, and cutting out acquired records. Groups
-//! whose records cannot wait never decode a batch.
+//! Decodes record batches for share groups, to read keys and timestamps and to rewrite a batch with only its acquired
+//! records. Batches are decoded only if a retry backoff, a delivery delay or key order applies.
 
 use std::hash::{DefaultHasher, Hasher};
 
@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 
 use crate::quotas::CallerQuotas;
 
-/// The most bytes of records that a network thread decodes itself.
+/// The maximum number of bytes that are decoded on a network thread. Larger work moves to a blocking thread.
 const MAX_INLINE_BYTES: usize = 256 * 1024;
 /// The compression ratio that is assumed when the size of records is estimated.
 const COMPRESSION_RATIO: usize = 8;
@@ -24,8 +24,8 @@ pub(super) fn decoded_bytes(batch: &RecordBatch) -> usize {
     batch.size_in_bytes() * if batch.compression() == Ok(Compression::None) { 1 } else { COMPRESSION_RATIO }
 }
 
-/// Runs `work`, which decodes about `bytes` of records, off the network thread if they are many. Either way, its time is
-/// charged to the request quota.
+/// Runs `work`, which decodes about `bytes` of records. Above `MAX_INLINE_BYTES`, `work` runs on a blocking thread.
+/// Either way, its time is charged to the request quota.
 pub(super) async fn run<T: Send + 'static>(
     bytes: usize,
     quotas: &CallerQuotas,
@@ -45,7 +45,7 @@ pub(super) async fn run<T: Send + 'static>(
 }
 
 /// Lists up to `max_records` deliverable records of the batches that were read from offset `from`. Transaction markers
-/// and hidden batches are omitted, so they neither wait nor block a key.
+/// and aborted batches are omitted, so they are never delayed and never block a key.
 ///
 /// # Errors
 /// The record at `from` cannot be decoded. A later corrupt record only ends the list.
@@ -94,7 +94,7 @@ fn needs_decoding(batch: &RecordBatch, rules: DeliveryRules, wall: WallTime) -> 
     rules.is_ordered || rules.due(batch.header().max_timestamp) > Some(wall)
 }
 
-/// The hash is never stored, so its algorithm (SipHash) may change with the Rust version.
+/// Hashes a record key. The hash is never stored, so its algorithm (SipHash) may change with the Rust version.
 fn hash(key: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(key);
@@ -112,8 +112,9 @@ pub(super) fn is_mostly_skipped(batch: &RecordBatch, acquired: &[Acquired]) -> b
     2 * count_acquired(acquired, batch.base_offset(), batch.last_offset()) < i64::from(batch.header().record_count)
 }
 
-/// Returns a batch with only its acquired records, if they are less than half of it. Otherwise a batch of 500 records
-/// with one key would be sent 500 times. A corrupt batch is returned unchanged, so that the client reports it.
+/// Rewrites a batch with only its acquired records, if less than half of its records are acquired. Otherwise, with key
+/// order, a batch of 500 records with the same key would be sent 500 times. A corrupt batch is returned unchanged, so
+/// that the client reports the corruption.
 pub fn only_acquired(batch: &RecordBatch, acquired: &[Acquired]) -> Bytes {
     let rewritten = is_mostly_skipped(batch, acquired).then(|| rewrite(batch, acquired).ok()).flatten();
     rewritten.filter(|bytes| bytes.len() < batch.size_in_bytes()).unwrap_or_else(|| batch.bytes().clone())

@@ -63,7 +63,7 @@ struct Inner {
     has_ended: bool,
     /// The members to wake when records become available. A fetch adds its member, and a wake-up removes all members.
     waiting: HashMap<Str, DataWaker>,
-    /// The group's limits on record locks and delivery attempts, as of the last fetch.
+    /// The group's limits on record locks, delivery attempts and waiting records, as of the last fetch.
     limits: Limits,
     budget: WaitingBudget,
 }
@@ -149,18 +149,20 @@ impl Driver {
         (result, inner.kept.machine().changes())
     }
 
-    /// Reads the clocks for a change.
+    /// Updates the state machine's wall-clock time, and captures the state that `react` compares with after the change.
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
-        // Nobody is woken for records that become due, because members have timers for them.
+        // The time is advanced before `readiness` is captured, so records that become due wake no member. Members have
+        // their own timers for due times.
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }
         BeforeChange { now, readiness: machine.readiness(now, &inner.limits), removed: machine.removed_count() }
     }
 
-    /// Wakes members and starts the writes that a change requires.
+    /// Follows up on a state change: wakes members if records have become available, and starts the tasks that store
+    /// the change and write dead letters.
     fn react(self: &Arc<Self>, inner: &mut Inner, before: &BeforeChange) {
         let machine = inner.kept.machine();
         inner.budget.set_used(machine.passed_over_count(&inner.limits));
@@ -169,7 +171,7 @@ impl Driver {
             self.shared.removed.add(records);
             tracing::warn!(group = %self.key.group, partition = %self.at, records, "retention or DeleteRecords removed waiting records before the share group finished them");
         }
-        // The replica wakes members for new records.
+        // Only state changes wake members here. For newly committed records, the replica wakes them.
         if machine.readiness(before.now, &inner.limits).improves_on(before.readiness) {
             inner.wake_members();
         }
@@ -227,12 +229,13 @@ impl Driver {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
 
-    /// Whether requests may use this driver, as long as its leader epoch lasts.
+    /// Whether the driver's state is still valid and the driver has not ended. The caller checks the leader epoch.
     pub(super) fn is_usable(&self) -> bool {
         !self.is_lost() && !self.inner.lock().has_ended
     }
 
-    /// Whether neither another leader nor an administrator is known to have replaced the state.
+    /// Whether this broker still leads the partition in this epoch, and the stored state is not known to have been
+    /// replaced by another leader or an administrator.
     pub(super) fn is_current(&self) -> bool {
         !self.is_lost() && self.is_leader()
     }
@@ -256,7 +259,8 @@ impl Driver {
         self.is_current().then(|| self.change(summarize).0)
     }
 
-    /// Drops the records that were deleted from the log. Does nothing while the log start offset is unavailable.
+    /// Drops the state of records that were deleted from the log. Does nothing while the log start offset is
+    /// unavailable.
     pub(super) async fn trim_to_log(self: &Arc<Self>) {
         if let Ok(log_start) = offset_at(&self.shared, self.at, self.leader_epoch, EARLIEST).await {
             self.change(|machine, _| machine.trim(log_start));
@@ -273,7 +277,8 @@ impl Driver {
         }
     }
 
-    /// Whether members hold records, changes are not stored yet, or records or dead letters wait.
+    /// Whether the driver has unfinished work: acquired records, unstored changes, waiting records or unwritten dead
+    /// letters.
     pub fn is_busy(&self) -> bool {
         let inner = self.inner.lock();
         let machine = inner.kept.machine();
@@ -321,7 +326,8 @@ impl Driver {
         }
     }
 
-    /// Records that changes are stored, which may unblock keys.
+    /// Tells the state machine that the share coordinator has stored its changes up to `changes`. With key order, this
+    /// may make the next record of a key available.
     fn confirm(self: &Arc<Self>, changes: u64) {
         let mut inner = self.inner.lock();
         let before = self.prepare(&mut inner);

@@ -76,7 +76,7 @@ struct Slot {
     leader_epoch: LeaderEpoch,
     used: Instant,
     driver: Arc<OnceCell<Arc<Driver>>>,
-    /// The driver that this slot replaces, until the new one has taken over its backoff deadlines.
+    /// The share-partition's previous driver, kept until the new driver has copied its retry backoff deadlines.
     previous: Arc<Mutex<Option<Arc<Driver>>>>,
 }
 
@@ -187,7 +187,8 @@ impl ShareService {
         }
     }
 
-    /// Ends a session that the member did not close, unless the member has a newer one.
+    /// Ends session `id`, which the member did not close itself, and releases the member's records. Does nothing if the
+    /// member has started a newer session.
     fn abort(&self, member: &Member, id: u64) {
         if let Some(limits) = self.0.sessions.remove(member, Some(id)) {
             self.release(member, &limits);
@@ -207,7 +208,8 @@ impl ShareService {
     }
 
     /// Drops a group's idle drivers if the group has no sessions. An administrator may reset the offsets of such a
-    /// group, so its state must be reloaded on the next fetch. An ended driver with waiting records stays until then.
+    /// group, so its state must be reloaded on the next fetch. A driver with waiting records is ended, but stays in its
+    /// slot until that reload.
     fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;

@@ -23,9 +23,11 @@ const FIRST_READ: usize = 16 * 1024;
 /// Limits each read to this multiple of the bytes read so far. The estimated read size would be too high if the first
 /// records were unusually large.
 const MAX_GROWTH: usize = 8;
-/// The most bytes that one inspection reads, unless its first batch is larger.
+/// The maximum size of one inspection, which reads ahead for the keys and timestamps of records. The first batch may
+/// exceed this size.
 const MAX_INSPECTED_BYTES: usize = 1 << 20;
-/// An inspection decodes at least this many of the records that it has read, since it is unknown how many will wait.
+/// An inspection may always decode this many records, even if the member wants fewer, because some of the records may
+/// turn out to be delayed or blocked.
 const MIN_INSPECTED_RECORDS: usize = 256;
 
 #[cfg(test)]
@@ -40,7 +42,7 @@ pub(crate) struct PartitionFetch<'a> {
     pub rules: DeliveryRules,
     pub request: AcquireRequest<'a>,
     pub max_bytes: usize,
-    /// The bytes that the response already has. If there are none, the first batch may exceed `max_bytes`.
+    /// The size of the records already in the response. If it is 0, the first batch may exceed `max_bytes`.
     pub response_bytes: usize,
     pub quotas: &'a CallerQuotas,
 }
@@ -121,7 +123,7 @@ impl Reading {
         Some((step.min(space), step < space || self.takes_any_size()))
     }
 
-    /// Whether the read found batches, or that the records at its offset were deleted.
+    /// Whether the read made progress: it found batches, or found that the records at its offset were deleted.
     fn has_progressed(&self) -> bool {
         !self.found.is_empty() || self.next < self.log_start
     }
@@ -218,8 +220,8 @@ impl Driver {
         Ok((AcquiredBatches::default(), Some(Duration::ZERO)))
     }
 
-    /// Passes the keys and timestamps of the next records to the state machine. Returns the finished read without its
-    /// batches, or `None` if the limits allow no read.
+    /// Reads ahead, and passes the keys and timestamps of the next records to the state machine. Returns the `Reading`
+    /// with its batches removed, or `None` if the limits allow no further read-ahead.
     async fn read_ahead(
         self: &Arc<Self>,
         &PartitionFetch { settings, rules, quotas, response_bytes, .. }: &PartitionFetch<'_>,
@@ -293,7 +295,8 @@ impl Driver {
     }
 }
 
-/// Selects the bytes to send. If records may wait, the acquired ones are scattered, so they are cut out of their batches.
+/// Selects the batches to send. If records can be held back (`may_wait`), the acquired records may be scattered, so a
+/// batch with few acquired records is rewritten to contain only those.
 async fn select(
     reading: Reading,
     acquired: Vec<Acquired>,
@@ -323,8 +326,8 @@ pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
 }
 
-/// Returns a batch's offset range and whether it may be delivered. Under `read_committed`, batches of aborted
-/// transactions may not. Transaction markers are delivered, and clients acknowledge them as gaps.
+/// Returns a batch's offset range and whether the batch may be delivered. Under `read_committed`, batches of aborted
+/// transactions are not delivered. Transaction markers are delivered, and clients acknowledge them as gaps.
 pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;

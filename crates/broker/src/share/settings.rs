@@ -46,7 +46,8 @@ impl ShareGroupSettings {
         }
     }
 
-    /// A group's rules for a topic. Each read looks them up, so that a fetch that has waited restores no old settings.
+    /// Returns the delivery delay and key order that apply to a group in a topic. Each read looks them up again, so
+    /// that a long-polling fetch does not reapply outdated settings.
     pub fn rules(image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
         let delay_ms = image.topic(topic).and_then(|topic| image.delivery_delay_ms(topic));
         DeliveryRules { delay_ms, is_ordered: is_ordered(image, group) }

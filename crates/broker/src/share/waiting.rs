@@ -1,4 +1,5 @@
-//! The broker's view of waiting records: their memory budget, their summaries, and the checks that no request triggers.
+//! The memory budget, summaries and periodic cleanup of this broker's waiting records. A waiting record is held back by
+//! a retry backoff, a delivery delay, or an earlier record with the same key.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
@@ -10,7 +11,7 @@ use raftsman_types::TopicIdPartition;
 
 use super::{Driver, Inner, ShareGroupSettings, ShareService};
 
-/// The budget for the waiting records of all share partitions on a broker. Each takes up to about 500 bytes.
+/// The maximum number of waiting records in all share partitions on a broker. Each record takes up to about 500 bytes.
 const MAX_WAITING_PER_BROKER: i64 = 250_000;
 /// A share partition may have this many waiting records even if others have used up the budget.
 const MIN_WAITING_PER_PARTITION: i64 = 100;
@@ -53,7 +54,8 @@ impl ShareService {
         driver.waiting()
     }
 
-    /// The waiting records of the loaded share partitions whose records can wait, with their groups.
+    /// Summarizes the waiting records by group and partition. Includes each loaded share partition that has waiting
+    /// records, or has settings that can hold records back.
     pub fn all_waiting(&self) -> Vec<(Str, TopicIdPartition, WaitingSummary)> {
         let drivers = self.drivers().into_iter().filter(|driver| driver.may_wait());
         drivers.filter_map(|driver| Some((driver.key.group.clone(), driver.at, driver.waiting()?))).collect()
@@ -65,8 +67,9 @@ impl ShareService {
     }
 
     /// Drops the waiting records that retention, an offset reset or the group's deletion has made obsolete, and unloads
-    /// idle share partitions. No fetch would do so in a partition that is at its limit or has no members. Also applies
-    /// a lowered backoff to the records that wait.
+    /// idle share partitions. Also shortens running backoffs if the group's backoff setting was lowered. This runs
+    /// periodically, because no fetch reads a share partition that has no members or is at its limit of waiting
+    /// records.
     pub(crate) async fn check(&self, now: Instant) {
         for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {
             let image = self.0.shared.dead_letters.peers.image();

@@ -30,7 +30,8 @@ pub(super) fn rejected<'a>(
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {
             return None;
         }
-        // Authorize before the controller does, because the errors below reveal which directories exist.
+        // Check the permission here and not only on the controller, because the errors below reveal which directories
+        // exist.
         if !ctx.authorizer().is_authorized(
             &node.metadata().load(),
             &ctx.caller,

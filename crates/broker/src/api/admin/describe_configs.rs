@@ -20,7 +20,7 @@ use crate::api::metadata_lag::await_new_topics;
 use crate::api::{CloseReason, Context, Node};
 use crate::config::LogLevel;
 
-/// Responds from the cached image and this broker's own settings.
+/// Responds from the cached metadata image and this broker's own settings.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeConfigsRequest,

@@ -1,6 +1,5 @@
-//! Forwards requests that change the metadata to the active controller. The response is sent once
-//! this broker's own metadata contains the change, so that a client finds it if it asks this broker
-//! next.
+//! Forwards requests that change the metadata to the active controller. The response is sent once this broker's own
+//! metadata contains the change, so that the client's next request to this broker sees the change.
 
 use std::iter::repeat;
 use std::time::Duration;
@@ -35,7 +34,8 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
         None
     }
 
-    /// Converts the request to the format that older controllers understand. Returns `None` if it has no such format.
+    /// Converts the request to the `Administer` format that older controllers understand. Returns `None` if that format
+    /// cannot express the request.
     fn released_form(&self, _version: i16) -> Option<Operation> {
         None
     }
@@ -85,7 +85,7 @@ pub(crate) async fn forward<R: Forwarded>(
     }
 }
 
-/// Asks the active controller and waits until this broker's metadata contains the change.
+/// Sends a request to the active controller, and waits until this broker's metadata contains the change.
 ///
 /// # Errors
 /// The active controller does not support the version, so the client has to ask for versions again.

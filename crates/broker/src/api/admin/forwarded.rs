@@ -1,5 +1,5 @@
-//! The forwarded APIs: their registry entries, and the error response of each if the controller
-//! does not respond.
+//! The APIs that are forwarded to the active controller: their entries in the API table, and the error response that
+//! each API returns if the controller does not respond.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};

@@ -1,5 +1,5 @@
-//! The forwarded APIs for users and delegation tokens, and the error response of each if the
-//! controller does not respond.
+//! The error responses of the forwarded APIs for SCRAM users and delegation tokens, for when the controller does not
+//! respond.
 
 use std::collections::BTreeSet;
 

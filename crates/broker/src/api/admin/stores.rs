@@ -18,8 +18,8 @@ pub(super) struct Changes<'a> {
     pub replaces_all: bool,
 }
 
-/// Returns an error if this broker cannot use the requested stores. The controller cannot check this, because only the
-/// broker can read its files. Blocks while reading them, at most once per request.
+/// Returns an error if this broker cannot use the requested keystores or truststores. The controller cannot check this,
+/// because only the broker can read the files. Blocks while reading the files, at most once per request.
 pub(super) fn rejected<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
     let config = ctx.state.config();
     let stores = config.stores.as_ref()?;

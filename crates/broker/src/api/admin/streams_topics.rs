@@ -1,5 +1,5 @@
-//! Creates topics on behalf of broker components that have no controller client. These topics are `_schemas` and the
-//! internal topics that members of streams groups need.
+//! Creates topics on behalf of broker components that have no controller client: `_schemas`, the internal topics of
+//! streams groups, and the dead-letter topics of share groups.
 
 use std::sync::Arc;
 use std::time::Duration;

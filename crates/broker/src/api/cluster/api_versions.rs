@@ -42,8 +42,8 @@ pub async fn handle(
     Ok(table(&*ctx.state, version))
 }
 
-/// The response to a request in an unknown version: an error in version 0, with the supported versions of ApiVersions,
-/// so that the client can ask again (KIP-511).
+/// Builds the response to an ApiVersions request whose version is unsupported. The response is sent in version 0 and
+/// lists the supported ApiVersions versions, so that the client can retry (KIP-511).
 pub(crate) fn unsupported_version(min_version: i16, max_version: i16) -> ApiVersionsResponse {
     let api_keys = vec![api_version(ApiKey::ApiVersions, min_version, max_version)];
     ApiVersionsResponse { api_keys, ..rejection(ErrorCode::UnsupportedVersion) }

@@ -18,9 +18,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Returns the image for a client's metadata refresh, after briefly waiting for failed leaders to be replaced.
 ///
-/// Usually such a client has just lost a leader, and asks faster than a new one can be elected. If the response still
-/// names the old leader, librdkafka does not ask again for a second. So the response waits, for a limited time, until
-/// any leader that this broker cannot reach either is replaced.
+/// A client usually refreshes its metadata because it has just lost a leader, and does so before a new leader can be
+/// elected. If the response still names the old leader, librdkafka does not ask again for a second. So if this broker
+/// cannot reach a leader either, the response waits a limited time for that leader to be replaced.
 pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, TopicId)]) -> Arc<MetadataImage> {
     let mut images = ctx.state.metadata.subscribe();
     let mut image = images.borrow_and_update().clone();

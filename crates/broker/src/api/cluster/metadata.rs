@@ -60,7 +60,8 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
             .collect(),
         Some(wanted) => {
             let mut seen = HashSet::with_capacity(wanted.len());
-            // A topic with an id is identified by that id alone, so duplicates with different names are removed too.
+            // A requested topic that has an id is deduplicated by the id alone, even if its entries have different
+            // names.
             let key = |topic: &MetadataRequestTopic| match topic.topic_id.is_zero() {
                 true => (topic.name.clone(), topic.topic_id),
                 false => (None, topic.topic_id),

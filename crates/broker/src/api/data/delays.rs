@@ -1,5 +1,6 @@
-//! `delivery.delay.ms` for ordinary consumers. Such a consumer has one position in a partition, so its fetch ends
-//! before the first batch that is not due. Due times come from the batch headers, so nothing is stored.
+//! Applies `delivery.delay.ms` to Fetch requests. Unlike a share group, a consumer has a single position in a
+//! partition, so its fetch ends before the first batch that is not due. Due times come from the batch headers, so
+//! nothing is stored.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -22,7 +23,8 @@ const NEVER: i64 = i64::MAX;
 
 /// Reads the due records for one fetch request, and remembers when more become due.
 pub(super) struct DueReader {
-    /// Whether the client copies or inspects the log, as cluster links and the console do.
+    /// Whether records are returned before they are due. Cluster links and the console ask for this, because they copy
+    /// or inspect the log.
     ignores_delay: bool,
     next_due_ms: AtomicI64,
 }
@@ -32,7 +34,7 @@ impl DueReader {
         DueReader { ignores_delay, next_due_ms: AtomicI64::new(NEVER) }
     }
 
-    /// Reads the batches that are due. If any were left out, the result `is_pending`.
+    /// Reads the batches that are due. Sets `is_pending` in the result if it stops at a batch that is not due yet.
     pub async fn fetch(
         &self,
         ctx: &Context,
@@ -46,7 +48,8 @@ impl DueReader {
         }
     }
 
-    /// When to repeat the reads since the last call, at the latest at `deadline`.
+    /// Returns when the waiting fetch should read again: when the first batch held back since the last call becomes due
+    /// (waiting at most `MAX_SLEEP_MS`), or at `deadline` if that is earlier.
     pub fn take_wakeup(&self, ctx: &Context, deadline: Instant) -> Instant {
         let due_ms = self.next_due_ms.swap(NEVER, Ordering::Relaxed);
         if due_ms == NEVER {
@@ -97,8 +100,9 @@ impl DueReader {
     }
 }
 
-/// Removes the first batch with a timestamp after `due_until_ms` and all later batches, and returns its header. Batches
-/// that the application never sees are always due: markers, empty batches, and aborted ones under `read_committed`.
+/// Truncates `fetched` before the first batch with a timestamp after `due_until_ms`, and returns that batch's header.
+/// Batches that the application never sees are always due: transaction markers, empty batches, and aborted batches
+/// under `read_committed`.
 fn truncate_to_due(fetched: &mut Fetched, due_until_ms: i64) -> Option<BatchHeader> {
     let is_aborted = |header: &BatchHeader| {
         let mut aborted = fetched.aborted.iter().flatten().filter(|it| it.producer_id == header.producer_id);

@@ -1,4 +1,4 @@
-//! DescribeProducers (key 61, KIP-664): the producers that a partition's log remembers.
+//! DescribeProducers (key 61, KIP-664): the state of a partition's idempotent and transactional producers.
 
 use std::collections::BTreeSet;
 

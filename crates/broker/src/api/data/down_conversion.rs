@@ -28,16 +28,15 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
     }
 }
 
-/// Checks whether the topic serves consumers of this version. With `message.downconversion.enable` off, consumers that
-/// need a conversion are rejected.
+/// Rejects a fetch whose version requires down-conversion if the topic has `message.downconversion.enable=false`.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_rejected = format_of(version).is_some()
         && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
     if is_rejected { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 
-/// Down-converts the fetched records one batch at a time. If they were all control batches, which are dropped, reads
-/// further, because old consumers advance their position only when they receive records.
+/// Down-converts the fetched records one batch at a time, and drops control batches. If only control batches were
+/// fetched, reads further, because old consumers advance their position only when they receive records.
 pub(crate) async fn convert(
     ctx: &Context,
     at: TopicIdPartition,

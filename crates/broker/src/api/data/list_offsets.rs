@@ -15,7 +15,7 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 
-/// From this version on the response contains the epoch of the record (KIP-320).
+/// From this version on the response contains the leader epoch of the returned offset (KIP-320).
 const LEADER_EPOCH_FROM: i16 = 4;
 
 /// The first version that looks up an offset by record timestamp (Kafka 0.10.1). Version 0 lists segment base offsets.

@@ -1,5 +1,5 @@
-//! OffsetForLeaderEpoch (key 23): the end of an epoch in the leader's log. Clients use it to detect
-//! truncation (KIP-320).
+//! OffsetForLeaderEpoch (key 23): the end offset of a leader epoch in the leader's log. Clients use this request to
+//! detect log truncation (KIP-320).
 
 use std::time::Duration;
 
@@ -62,7 +62,7 @@ async fn partition_response(
         Ok(Some((epoch, end_offset))) => {
             EpochEndOffset { partition, leader_epoch: epoch.0, end_offset, ..Default::default() }
         }
-        // The epoch is older than all known ones. As in Kafka this is -1 without an error.
+        // The requested epoch is older than all known epochs. As in Kafka, the response has offset -1 and no error.
         Ok(None) => EpochEndOffset { partition, leader_epoch: -1, end_offset: -1, ..Default::default() },
         Err(error) => EpochEndOffset { partition, error_code: error.code(), leader_epoch: -1, end_offset: -1 },
     }

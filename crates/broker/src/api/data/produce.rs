@@ -309,7 +309,8 @@ fn partition_response(append: Append, hints: &mut LeaderHints<'_>, version: i16)
                 _ => None,
             };
             let code = match rejection.code {
-                // Older clients do not know KAFKA_STORAGE_ERROR. This error makes them refresh metadata and retry.
+                // Older clients do not know KAFKA_STORAGE_ERROR. NOT_LEADER_OR_FOLLOWER makes them refresh metadata and
+                // retry.
                 ErrorCode::KafkaStorageError if version < STORAGE_ERROR_FROM => ErrorCode::NotLeaderOrFollower,
                 code => code,
             };

@@ -1,4 +1,4 @@
-//! Validates the batches of a produce request, and checks their schemas where the topic asks for it.
+//! Validates the batches of a produce request, and checks their schemas if the topic enables schema validation.
 //!
 //! A batch whose schemas are cached for the connection is checked on the network thread, in the pass that validates it.
 //! Any other batch is checked on a thread that may block, while its request holds back later requests on the

@@ -1,6 +1,6 @@
-//! The transactional batches of a produce request: each may be appended only if the coordinator
-//! knows that its partition belongs to the transaction (KIP-890). Otherwise nobody would end the
-//! transaction there, and `read_committed` consumers would wait forever.
+//! Verifies the transactional batches of a produce request. A batch may be appended only if the transaction coordinator
+//! knows that its partition belongs to the transaction (KIP-890). Otherwise the partition would never get a transaction
+//! marker, and `read_committed` consumers would wait forever.
 
 use std::collections::{BTreeMap, BTreeSet};
 

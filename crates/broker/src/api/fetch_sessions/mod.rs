@@ -1,5 +1,5 @@
-//! Fetch sessions (KIP-227): a client names its partitions once, and then only what has changed.
-//! Responses contain only partitions that have changed.
+//! Fetch sessions (KIP-227). A client lists all its partitions in the first request. Later requests and responses
+//! contain only the partitions that have changed.
 
 mod partitions;
 
@@ -23,8 +23,8 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// If the cache is full and no session is idle, a new session evicts the smallest one only if it has more than this
-/// many times as many partitions. Larger sessions are preferred because they save more work.
+/// If the cache is full and no session is idle, a new session evicts the smallest session, but only if the ratio of
+/// their partition counts exceeds this value. Larger sessions are preferred because they save more work.
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;

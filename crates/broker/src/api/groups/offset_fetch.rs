@@ -57,7 +57,7 @@ fn to_group_topic(topic: &OffsetFetchRequestTopic) -> OffsetFetchRequestTopics {
     OffsetFetchRequestTopics { topic_id: Uuid::ZERO, name: topic.name.clone(), partition_indexes }
 }
 
-/// Asks for one group's offsets.
+/// Fetches one group's offsets from the group coordinator.
 async fn fetch(
     ctx: &Context,
     mut group: OffsetFetchRequestGroup,

@@ -1,5 +1,5 @@
 //! StreamsGroupTopologyDescriptionUpdate (key 93). Responds as Kafka does when no topology description plugin is
-//! configured. No heartbeat asks a member for a description.
+//! configured. Heartbeat responses never ask members to send this request.
 
 use raftsman_protocol::messages::streams_group_topology_description_update::{
     StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest,

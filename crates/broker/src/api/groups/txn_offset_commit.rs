@@ -1,4 +1,4 @@
-//! TxnOffsetCommit (key 28): stores a group's offsets that take effect once a producer's
+//! TxnOffsetCommit (key 28): commits a group's offsets as part of a transaction. The offsets take effect when the
 //! transaction is committed.
 
 use raftsman_coordinator::groups::Request;
@@ -21,8 +21,8 @@ use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on topics are named by id, and clients know STALE_MEMBER_EPOCH (KIP-1319).
 const TOPIC_IDS_FROM: i16 = 6;
-/// From this version on the request itself adds the group to the transaction (KIP-890). Before, clients have sent
-/// AddOffsetsToTxn.
+/// From this version on the request itself adds the group to the transaction (KIP-890). Older clients send
+/// AddOffsetsToTxn first.
 const ADDS_FROM: i16 = 5;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
@@ -89,9 +89,9 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // Do not check whether a marker arrived in the meantime, because it may belong to the previous
-                // transaction. Each transaction has its own epoch, so the log itself rejects offsets of an ended
-                // transaction.
+                // Do not check whether a transaction marker arrived during the verification, because the marker may
+                // belong to the previous transaction. In these versions each transaction has its own producer epoch, so
+                // the log itself rejects offsets of an ended transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };

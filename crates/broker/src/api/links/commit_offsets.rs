@@ -121,9 +121,9 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
     Ok(response)
 }
 
-/// Copies one group's offsets from the source. Returns the group's error code, and the local offsets that were kept
-/// although they are ahead of the source's (or behind, in a writable topic). `rewound` maps rewound topics to their
-/// mirror epochs. In those topics, local offsets that the source lacks are deleted.
+/// Copies one group's offsets from the source cluster. Returns the group's error code, and the local offsets that were
+/// kept although they are ahead of the source's offsets (or behind them, in a writable topic). `rewound` maps rewound
+/// topics to their mirror epochs. In rewound topics, local offsets that the source lacks are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -175,8 +175,9 @@ async fn copy(
     Ok((error, kept))
 }
 
-/// Deletes the offsets for `rewound` topics that the group does not have in the source, so that the group does not skip
-/// records that it read during a failover drill. Returns the group's error code.
+/// In `rewound` topics, deletes the group's local offsets that have no counterpart in the source cluster. Otherwise the
+/// group would skip records, because of the offsets that it committed during a failover drill. Returns the group's
+/// error code.
 async fn delete_others(
     ctx: &Context,
     group: &LinkedGroup,

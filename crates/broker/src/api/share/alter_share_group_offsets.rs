@@ -13,7 +13,8 @@ use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
-/// More ranges than a leader can have between its waiting and acquired records.
+/// The maximum number of finished offset ranges for one partition in a request. A partition leader never has this many,
+/// because it tracks finished ranges only between its waiting and acquired records.
 const MAX_FINISHED_RANGES: usize = 40_000;
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
@@ -67,7 +68,8 @@ pub async fn handle(
     Ok(AlterShareGroupOffsetsResponse { responses, ..Default::default() })
 }
 
-/// Stores a partition's start offset, and the finished ranges that a restore from a backup sends with it.
+/// Stores a partition's start offset. A restore from a backup also sends the offset ranges that the group has already
+/// finished, and these ranges are stored as acknowledged.
 async fn reset(
     ctx: &Context,
     group: &Str,
@@ -87,7 +89,8 @@ async fn reset(
     send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)
 }
 
-/// Returns `None` unless the ranges are sorted, disjoint, and not below the start offset.
+/// Converts the request's finished ranges to acknowledged state batches. Returns `None` unless the ranges are sorted,
+/// disjoint, and not below the start offset.
 fn finished_batches(asked: &AlterShareGroupOffsetsRequestPartition) -> Option<Vec<StateBatch>> {
     if asked.start_offset < 0 || asked.finished_ranges.len() > MAX_FINISHED_RANGES {
         return None;

@@ -12,8 +12,8 @@ use crate::api::Context;
 /// How long admin requests wait for a share coordinator.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Applies `change` to a share group's topics. Returns whether the group is empty, its epoch, and the topics that it
-/// has read.
+/// Applies `change` to a share group's topics. Returns whether the group is empty, the group epoch, and the topics that
+/// the group has read.
 pub(super) async fn topics_of(
     ctx: &Context,
     group: &Str,

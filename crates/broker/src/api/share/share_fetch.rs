@@ -90,7 +90,8 @@ async fn fetch(
         ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, settings.limits)?;
     let (named, mut results) = named_partitions(ctx, request);
     let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
-    // With order by key, the successors of acknowledged records are available only once the changes are stored.
+    // With `share.delivery.order=key`, wait for the acknowledgements to be stored before reading, because the next
+    // record of a key becomes available only then.
     let stored = if settings.is_ordered { Some(await_stored(&applied).await) } else { None };
     if epoch == FINAL {
         ctx.state.share.end(group, member);
@@ -178,9 +179,9 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
     all.collect()
 }
 
-/// Loads the share state of partitions that were added to a session, and returns the errors. Loading is not left to the
-/// first read, which busy partitions can delay: a group that starts at the latest offset would skip the records written
-/// in the meantime.
+/// Loads the share state of partitions that were added to a session, and returns the errors. The state is loaded now
+/// because busy partitions can delay a new partition's first read. A group that starts at the latest offset would then
+/// skip the records written during that delay.
 async fn load(
     ctx: &Context,
     group: &Str,

@@ -1,5 +1,6 @@
-//! The waiting records in a DescribeShareGroupOffsets response. Only the partition leader knows them, so the group
-//! coordinator sends it the same request with `only_waiting`.
+//! Reports waiting records in DescribeShareGroupOffsets: records held back by a retry backoff, a delivery delay or key
+//! order. Only the partition leader tracks them, so the group coordinator sends the leader a DescribeShareGroupOffsets
+//! request with `only_waiting` set.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use crate::share::ShareGroupSettings;
 const VERSION: i16 = 1;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether the group has a backoff or key order, or the topic has a delay.
+/// Whether records can be held back: the group has a retry backoff or key order, or the topic has a delivery delay.
 pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> bool {
     let image = ctx.state.metadata.load();
     let rules = ShareGroupSettings::rules(&image, group_id, at.topic_id);
@@ -24,7 +25,8 @@ pub(super) fn may_wait(ctx: &Context, group_id: &str, at: TopicIdPartition) -> b
     rules.delay_ms.is_some() || rules.is_ordered || !limits.backoff.is_zero()
 }
 
-/// Returns `None` unless this broker leads the partition and has loaded its state.
+/// Describes the group's waiting records in a partition. Returns `None` unless this broker leads the partition and has
+/// loaded its share state.
 pub(super) fn describe_local(ctx: &Context, group_id: &Str, at: TopicIdPartition) -> Option<DescribedWaiting> {
     let summary = ctx.state.share.waiting(group_id, at)?;
     Some(DescribedWaiting {
@@ -37,7 +39,8 @@ pub(super) fn describe_local(ctx: &Context, group_id: &Str, at: TopicIdPartition
     })
 }
 
-/// Returns `None` if the partition has no leader, or the leader does not respond.
+/// Asks the partition's leader for the group's waiting records. Returns `None` if the partition has no leader, or the
+/// leader does not respond.
 pub(super) async fn ask_leader(
     ctx: &Context,
     group_id: &Str,

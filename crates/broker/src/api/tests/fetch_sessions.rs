@@ -70,7 +70,7 @@ async fn responses_of_a_session_have_only_what_is_new() {
     sole.produce(batch(Compression::None, &["a"]), 13).await;
     sole.committed().await;
     assert_eq!(told(&reader.fetch(vec![], 0).await), [(AT.topic_id, true)]);
-    // The client has not moved on, so it gets the record again.
+    // The client has not advanced its fetch offset, so it gets the record again.
     assert_eq!(told(&reader.fetch(vec![], 0).await), [(AT.topic_id, true)]);
     assert_eq!(told(&reader.fetch(vec![from(AT.topic_id, 1)], 0).await), []);
 }

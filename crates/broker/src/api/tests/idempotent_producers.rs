@@ -50,7 +50,8 @@ async fn a_producers_second_batch_does_not_overtake_its_first() {
     assert_eq!(sequences(&sole).await, ["0", "1"]);
 }
 
-/// Leadership moved away and came back, with the batches that the other leader accepted.
+/// Leadership moves away and comes back. A batch whose sequence number continues the log is accepted, even though the
+/// producer's previous request was rejected.
 #[tokio::test]
 async fn a_batch_that_goes_on_where_the_log_ends_is_taken_whatever_was_rejected_before() {
     let mut sole = SoleBroker::new(&[]);

@@ -141,6 +141,6 @@ async fn headers_are_lost_on_old_fetchers_only() {
     sole.produce(builder.build(0, LeaderEpoch::NONE), 9).await;
     assert_eq!(sole.records().await[0].headers.len(), 1);
     let set = sole.fetch(0, 100, 2).await.records.unwrap().into_contiguous();
-    // 12 bytes of prefix, 22 of a message of format 1 without key and value.
+    // 12 bytes for the offset and size, plus 22 bytes for a format v1 message without key and value.
     assert_eq!(set.len(), 34);
 }

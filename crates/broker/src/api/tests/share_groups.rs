@@ -1,4 +1,4 @@
-//! Share groups (KIP-932), from the first heartbeat to what is stored of acknowledgements.
+//! Share groups (KIP-932): heartbeats, fetches, and the persistence of acknowledgements.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -210,7 +210,8 @@ async fn partitions_with_large_records_take_turns_and_little_is_read_in_vain() {
         served.extend(with_records.map(|topic| topic.topic_id.0[0]));
     }
     assert_eq!(served, [10, 11, 12, 13, 10, 11, 12, 13]);
-    // Three times a partition is read to its end, and the batch of the next one does not fit.
+    // Besides the 8 delivered batches, 3 more are read: each time a partition is read to its end, the next partition's
+    // batch is read but does not fit into the response.
     assert_eq!((BYTES_READ.get() - read_before) / RECORD_BYTES, 8 + 3);
 }
 

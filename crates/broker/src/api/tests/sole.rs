@@ -50,8 +50,8 @@ impl SoleBroker {
         let mut sole = SoleBroker { broker, image };
         sole.publish();
         sole.broker.state.replicas.on_registered(BrokerEpoch(1));
-        // The topic is added after the registration: an earlier one would have to be on the
-        // broker's disk.
+        // The topic is added after the registration, because the broker would expect to find an older topic on its
+        // disk.
         sole.image.topic_ids.insert(topic.name.clone(), topic.id);
         sole.image.topics.insert(topic.id, Arc::new(topic));
         sole.set(settings);

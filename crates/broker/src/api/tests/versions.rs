@@ -119,7 +119,7 @@ const KAFKA_4_4: &[(i16, i16)] = &[
     (94, 0),
 ];
 
-/// Clients guess the broker's release from this table, and use what that release can do.
+/// Clients infer the broker's Kafka release from the highest API versions, and then use that release's features.
 #[test]
 fn the_highest_versions_are_those_of_one_release() {
     for api in APIS.iter().filter(|api| !api.key.is_extension()) {

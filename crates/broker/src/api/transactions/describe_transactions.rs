@@ -1,4 +1,4 @@
-//! DescribeTransactions (key 65): what this broker knows of transactional ids that it coordinates (KIP-664).
+//! DescribeTransactions (key 65, KIP-664): the state of transactional ids that this broker coordinates.
 
 use futures::future::join_all;
 use raftsman_coordinator::transactions::{Reply, Request};

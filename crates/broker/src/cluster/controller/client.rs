@@ -135,8 +135,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Proposes changes to remote logs. The request is not retried if its outcome is unknown: if the first attempt
-    /// succeeded, the retry would be rejected, and the change would appear to have failed.
+    /// Proposes changes to partitions' logs in tiered storage. The request is not retried if its outcome is unknown: if
+    /// the first attempt succeeded, the retry would be rejected, and the change would appear to have failed.
     pub(super) async fn send_alter_remote_logs(
         &self,
         request: AlterRemoteLogsRequest,

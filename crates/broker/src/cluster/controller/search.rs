@@ -16,13 +16,13 @@ use super::timers::{MIN_BACKOFF, Timers};
 /// The minimum time that must remain before the deadline to start an attempt. A shorter attempt could time out, which
 /// leaves its outcome unknown.
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
-/// A controller that failed within this time is asked last.
+/// After a controller fails to respond, searches try it last for this long.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// The grace period before this broker gives up on an inactive controller that still owes it a metadata update or a
-/// response. Some lag is normal: inactive controllers learn of a commit only with the active controller's next message.
+/// How long this broker keeps waiting for a metadata update or a response from an inactive controller. Some lag is
+/// normal: inactive controllers learn of a commit only with the active controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The maximum size of a controller's response. It must fit a CreateTopics response with all configs of 10,000 topics.
@@ -119,7 +119,8 @@ impl Controllers {
         }
         if search.round.is_empty() {
             if let Some(started) = search.round_started {
-                // A long round had a working stream, or has waited for timeouts, so the backoff starts over.
+                // Reset the backoff after a long round, because that round either had a working stream or already
+                // waited for timeouts.
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
@@ -221,8 +222,8 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
-                // If this address came from a hint, it may also be queued in this round. Remove it, because a second
-                // attempt could take a whole session timeout.
+                // If this address came from a redirect, it may also be queued in this round. Remove the queued entry,
+                // because a second attempt could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
             }
@@ -249,7 +250,7 @@ pub(crate) fn max_reply_bytes() -> usize {
 pub(crate) fn classify(address: &str, status: &Status) -> AttemptError {
     let why = if status.source().is_some() { root_cause(status) } else { status.message().to_owned() };
     let text = format!("{address}: {why}");
-    // A status without a source was sent by the controller. Others describe local errors.
+    // A status without a source error was sent by the controller. A status with a source error arose locally.
     if status.source().is_none() {
         match status.code() {
             Code::Unavailable => {

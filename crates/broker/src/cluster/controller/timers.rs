@@ -1,5 +1,5 @@
-//! The timers of a broker's connections to the controllers. They follow `broker.session.timeout.ms`, so that raising
-//! that setting calms a large or overloaded cluster.
+//! The timeouts and backoffs of a broker's connections to the controllers. They scale with `broker.session.timeout.ms`,
+//! so that raising that setting reduces reconnects and retries in a large or overloaded cluster.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ use crate::cluster::{
 };
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas};
 
-/// A broker's session without a broker.
+/// A controller session that runs without the rest of the broker.
 struct Running {
     broker_status: Arc<BrokerStatus>,
     cache: MetadataCache,
@@ -213,7 +213,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
         script.heartbeat = Some(BrokerHeartbeatReply { error_code, ..Default::default() });
     });
     controller.until(|script| script.registrations.len() >= 2).await;
-    // One more directory is offline than at the start, and both are reported.
+    // A second directory has failed since startup, so the new registration reports both as offline.
     let directories =
         |registration: &RegisterBrokerRequest| (registration.directories.len(), registration.offline_directories);
     let told: Vec<_> = controller.script(|s| s.registrations.iter().take(2).map(directories).collect());

@@ -79,7 +79,7 @@ async fn a_snapshot_older_than_the_image_is_not_taken() {
     let (following, mut images) = follow(vec![first.endpoint(), old.endpoint()]);
     images.wait_for(|image| image.version == 2).await.unwrap();
     first.kill();
-    // Two requests show that the first response was rejected.
+    // A second watch request shows that the broker rejected the old snapshot.
     old.until(|script| script.watches.len() >= 2).await;
     assert_eq!(level(&images.borrow()), 2);
     following.abort();

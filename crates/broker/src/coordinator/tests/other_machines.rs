@@ -1,4 +1,4 @@
-//! The runtime with a machine that asks other brokers, which groups do not.
+//! Tests of the coordinator runtime with state machines other than groups, including one that calls other brokers.
 
 use futures::FutureExt;
 use raftsman_coordinator::runtime::{Deadlines, EventContext, Input, Machine, RequestId};

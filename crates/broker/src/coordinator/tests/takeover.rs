@@ -9,7 +9,8 @@ use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, is_readable, pruning};
 
-/// Two states, each of a snapshot and five updates that finish one record.
+/// A log as Kafka writes it, for two share-partitions. Each has a snapshot and five updates, and each update
+/// acknowledges one record.
 fn kafkas_log() -> Arc<FakeLog> {
     let log = Arc::new(FakeLog::default());
     for (offset, partition) in (0..=5).flat_map(|offset| [(offset, 0), (offset, 1)]) {

@@ -14,8 +14,8 @@ use crate::api::data::delays::{DueReader, find_batch};
 /// The maximum number of reads per partition that are spent on skipping empty batches.
 const MAX_READS: usize = 256;
 
-/// Reads batches that have records. If only empty ones are left to read, returns the last of them,
-/// so that the consumer's position reaches the end.
+/// Reads a partition and skips empty batches. If only empty batches remain, returns the last empty batch, so that the
+/// consumer's position reaches the end of the log.
 pub(super) async fn fetch_records(
     ctx: &Context,
     delays: &DueReader,
@@ -37,7 +37,8 @@ pub(super) async fn fetch_records(
     }
 }
 
-/// Appends the result of a later [`fetch_records`] to `earlier`. An empty batch is kept only if there is no other.
+/// Appends the result of a later [`fetch_records`] to `earlier`. An empty batch is kept only if neither result has
+/// records.
 pub(super) fn append_records(earlier: &mut Fetched, more: Chunks) {
     let has_records = |chunks: &Chunks| {
         chunks.first().is_some_and(|chunk| BatchHeader::parse(chunk).is_ok_and(|header| header.record_count > 0))

@@ -258,12 +258,13 @@ impl Reader<'_> {
         let space = params.max_bytes.saturating_sub(self.pass.bytes + kept);
         let wanted = if may_read { space.min(limit_of(partition).saturating_sub(kept)) } else { 0 };
         // The response's first batch is sent even if it exceeds the size limits, or the consumer would be stuck
-        // (KIP-74). Before version 3, so is each partition's first batch, because those consumers do not rotate their
-        // partitions.
+        // (KIP-74). Before version 3, this applies to the first batch of each partition, because those consumers do not
+        // rotate the order of their partitions.
         let is_first = self.pass.bytes == 0 || (params.version < RESPONSE_LIMIT_FROM && space > 0);
         let needs_one = may_read && kept == 0 && is_first;
         let allowed = if self.pass.lacks_memory { 0 } else { self.memory.reserve(wanted.max(needs_one.into())) };
-        // Pinned batches have to be the first of their partition.
+        // Only a partition's first read may use zero-copy, because zero-copy (`pinned`) batches are sent before all
+        // copied batches.
         let transfer = if params.allows_zero_copy && earlier.is_none() { Transfer::ZeroCopy } else { Transfer::Copy };
         let read = FetchRead {
             fetch_offset: earlier.map_or(partition.fetch_offset, |earlier| earlier.next_offset),

@@ -104,7 +104,8 @@ pub(super) async fn consumer_groups() {
     }
 }
 
-/// The coordinator checks this permission itself, and remembers what a pattern matched.
+/// The group coordinator itself checks Describe on the topics that a subscription pattern matches, and caches the
+/// matches.
 #[tokio::test]
 async fn patterns_match_only_describable_topics() {
     for (user, assigned) in [(CLIENT, 0), (OTHER_USER, 1)] {

@@ -118,7 +118,7 @@ async fn a_stolen_producer_id_is_useless() {
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0, "the owner goes on after a reconnect");
 }
 
-/// There are no ACLs, and the node is no super user.
+/// A node's own user may send inter-broker requests, although there are no ACLs and that user is not a super user.
 #[tokio::test]
 async fn a_nodes_own_user_may_ask_what_brokers_ask_each_other() {
     let settings = AuthorizerSettings { own_users: [CLIENT.into()].into(), ..Default::default() };

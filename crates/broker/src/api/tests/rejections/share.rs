@@ -1,4 +1,4 @@
-//! Requests of share groups, and those with which brokers keep their state.
+//! The requests of share groups, and the inter-broker requests that read and write share state.
 
 use std::cell::Cell;
 

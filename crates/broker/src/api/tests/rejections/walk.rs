@@ -14,7 +14,7 @@ use crate::api::controllers::{ControllerApis, ControllerNode};
 use crate::api::tests::sole::batch;
 use crate::coordinator::RequestContext;
 
-/// Each name that exists, and one of the same length that does not.
+/// Pairs of an existing resource name and a nonexistent name of the same length.
 const NAMES: [(&str, &str); 3] = [(TOPIC, "ordeal"), (GROUP, "leaders"), (TRANSACTION, "pavement")];
 
 /// The APIs that need no permission. Their requests name no resource.
