@@ -44,7 +44,7 @@ pub struct NetworkConfig {
     pub grpc_silence_limit: Duration,
 }
 
-/// Limits that hold for one listener, in addition to those for all together.
+/// Per-listener limits, which apply in addition to the broker-wide limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LimitsOfListener {
     /// `listener.name.NAME.max.connections`.

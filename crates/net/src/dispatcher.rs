@@ -25,8 +25,7 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// The caller of this connection's requests. Handlers of gRPC and HTTP find it in the
-    /// extensions of their requests.
+    /// Returns the [`Caller`] for this connection's requests. gRPC and HTTP handlers receive it as a request extension.
     pub fn caller(&self, principal: Principal) -> Caller {
         Caller {
             principal,
@@ -46,8 +45,7 @@ impl Peer {
 pub struct Reply {
     /// The response; `None` for a request that gets none.
     pub frame: Option<Frame>,
-    /// How long the connection is muted, because its client is over a quota: no further request
-    /// begins.
+    /// The throttle time of a client that has exceeded a quota. The connection starts no new request during this time.
     pub throttle: Duration,
     /// The response's reservation in the memory budget. It covers the frame until the frame moves to the connection's
     /// output queue, which has its own reservation.
@@ -96,7 +94,8 @@ pub trait Dispatcher: Send + Sync {
     /// Counts a new connection against the quota of its address.
     ///
     /// # Errors
-    /// The throttle time, after which the caller may try once more. The connection was not counted.
+    /// The address is over its quota, and the connection was not counted. The error is the throttle time, after which
+    /// the caller may try once more.
     fn admit(&self, _address: IpAddr) -> Result<(), Duration> {
         Ok(())
     }

@@ -11,8 +11,8 @@ use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
-/// Caps the sleep with which a thread yields its CPU after each handshake step. The sleep is as long as the step, but a
-/// step longer than this was probably preempted rather than busy.
+/// The maximum sleep after a handshake step. A thread yields its CPU by sleeping for as long as the step took. The
+/// sleep is capped because a longer step probably means that the thread was preempted, not that it was busy.
 const MAX_REST: Duration = Duration::from_millis(2);
 /// The niceness of the listeners' handshake threads. When the CPUs are busy, such a thread gets a third of the CPU time
 /// of a normal thread.

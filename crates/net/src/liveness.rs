@@ -2,8 +2,8 @@
 //!
 //! A ping timeout cannot do that, because pings queue behind data, which takes seconds for a large record on a slow
 //! link. Pings are used only to make an idle peer send something. During a long transfer, the receiver sends empty
-//! frames, called receipts, so that the sender knows that it is alive. TCP acknowledgements would not prove that,
-//! because a proxy or the kernel of a frozen process sends them too.
+//! frames, called receipts, so that the sender knows that the receiver is alive. TCP acknowledgements would not prove
+//! that, because a proxy or the kernel of a frozen process sends them too.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;

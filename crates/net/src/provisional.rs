@@ -3,8 +3,9 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Tracks whether the credentials that a starting controller has on disk are still current. The quorum cannot form
-/// without connections, so peers are first authenticated against these possibly stale credentials. Until they are
-/// confirmed, ApiVersions is the only Kafka request served. If they prove stale, those connections are closed.
+/// without connections, so peers are first authenticated against these possibly stale credentials. Until the
+/// credentials are confirmed, ApiVersions is the only Kafka request served. If the credentials prove stale, the
+/// connections of these peers are closed.
 #[derive(Debug, Clone, Default)]
 pub struct ProvisionalAuth(Arc<watch::Sender<Option<bool>>>);
 

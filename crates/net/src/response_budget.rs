@@ -1,9 +1,8 @@
 //! The memory for responses that clients have not read yet.
 //!
-//! A fetch reserves memory before it reads records, and the connection releases it while it writes
-//! them. The less memory is free, the less a response may reserve, so slow clients get equal, small
-//! responses. If nothing is free, fetches wait in order of arrival, and connections whose clients
-//! read nothing are closed.
+//! A fetch reserves memory before it reads records. The connection releases that memory as it writes the records to the
+//! socket. The less memory is free, the less a response may reserve, so slow clients get equal, small responses. If
+//! nothing is free, fetches wait in order of arrival, and connections whose clients read nothing are closed.
 //!
 //! A batch that is larger than what one response may reserve is sent only while a quarter of the budget stays free.
 //! Such fetches wait in a separate queue, so consumers of large batches do not hold up those of small ones.
@@ -164,8 +163,8 @@ impl Reservation {
         self.resize(self.filled);
     }
 
-    /// Releases the reservation, and then waits in FIFO order until it can reserve a share of the budget that is at
-    /// least as large as the last read that did not fit. Cancel safe.
+    /// Releases the reserved memory, and then waits in FIFO order for a new share of the budget. If an earlier read or
+    /// batch did not fit, the new share is large enough for it. Cancel safe.
     pub async fn wait(&mut self) {
         self.keep(0);
         let budget = self.budget.clone();

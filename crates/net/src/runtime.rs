@@ -1,7 +1,7 @@
 //! Starts tokio runtimes, and erases the types of the futures that run on them.
 //!
-//! tokio's scheduler code is compiled again for each type of future, and an `async fn` in each crate that
-//! awaits it. Type erasure avoids both.
+//! Type erasure shortens the build. Without it, tokio's scheduler code is compiled once per type of future, and an
+//! `async fn` is compiled again in each crate that awaits it.
 
 use std::io;
 use std::pin::{Pin, pin};

@@ -5,8 +5,8 @@ use tokio::sync::Notify;
 
 /// Limits the total memory of the requests that are being received or handled on all connections.
 ///
-/// If the budget is used up, a connection stops reading until something is freed. One charge at a
-/// time may exceed the budget. Otherwise many connections with half a frame each could wait for
+/// If the budget is used up, a connection stops reading until something is freed. One [`Charge`] at a time may exceed
+/// the budget, so that its frame can be completed. Otherwise many connections with half a frame each could wait for
 /// each other forever.
 #[derive(Debug)]
 pub struct ByteBudget {

@@ -188,9 +188,9 @@ impl FrameReader {
         }
     }
 
-    /// The deadline for the current frame to make progress, so that slow senders do not hold
-    /// memory. While the budget is used up (`spent`), senders that hold a part of it get a third of
-    /// the time and must keep a minimum speed.
+    /// Returns the deadline by which the current frame must make progress, so that slow senders do not hold memory.
+    /// `allowance` is the normal timeout. While the budget is exhausted (`spent`), a reader that holds part of the
+    /// budget gets only a third of `allowance` for the whole frame, plus one second per MiB received.
     pub(crate) fn deadline(&self, allowance: Duration, spent: bool) -> Option<Instant> {
         let pace = self.pace?;
         if spent && self.holds_budget() {
@@ -350,7 +350,7 @@ mod tests {
         let deadline = |reader: &FrameReader, spent| reader.deadline(Duration::from_secs(30), spent).unwrap();
         let (slow, fast) = (deadline(&reader, false), deadline(&reader, true));
         assert!(slow <= Instant::now() + Duration::from_secs(30));
-        // Ten seconds and one for each mebibyte.
+        // With an exhausted budget, the timeout is ten seconds plus one second per MiB received.
         assert!(fast <= Instant::now() + Duration::from_secs(18), "what is there by now counts by its size");
         feed(&mut reader, &[1; 1000]);
         assert_eq!(deadline(&reader, false), slow, "a little more earns nothing");

@@ -115,7 +115,7 @@ impl Identity {
         let _ = timeout(REJECTION_LINGER, stream.read(&mut [0; 512])).await;
     }
 
-    /// Handles a frame that is part of authentication, and returns any other frame to be served.
+    /// Processes the frame if it is part of the SASL exchange. Any other frame is returned as [`Step::Serve`].
     ///
     /// # Errors
     /// The client may not send this frame now.

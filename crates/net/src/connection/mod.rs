@@ -191,8 +191,8 @@ impl Connection {
         connection
     }
 
-    /// Serves the connection until it ends. Returns the reason, and the socket with its unused bytes
-    /// and the client's identity, so that another protocol can continue with them.
+    /// Serves the connection until it ends. Returns why it ended, the socket with its unprocessed bytes, and the
+    /// client's identity, so that the caller can switch the connection to HTTP/2.
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
         self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled)));

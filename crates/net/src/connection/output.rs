@@ -17,7 +17,7 @@ const MAX_SLICES: usize = 64;
 pub(crate) struct Output {
     chunks: VecDeque<FramePart>,
     length: usize,
-    /// Whether TLS may still hold bytes that were written.
+    /// Whether written bytes may still be buffered in the TLS layer.
     needs_flush: bool,
     /// How many bytes of the first chunk are already written. They stay charged to the response budget, because a chunk
     /// is freed only as a whole.

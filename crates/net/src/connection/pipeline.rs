@@ -13,8 +13,7 @@ use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 /// As in Kafka, a request normally starts only when all earlier ones are complete. The exception is consecutive Produce
 /// requests: they append in order, but wait for replication concurrently.
 ///
-/// A reply that throttles its client mutes the pipeline: requests that have begun go on, and no
-/// other begins.
+/// A reply with a throttle time mutes the pipeline for that time: running requests continue, but no new request starts.
 pub(crate) struct Pipeline {
     slots: VecDeque<Slot>,
     muted_until: Option<Instant>,

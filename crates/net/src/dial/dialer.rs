@@ -1,8 +1,8 @@
 //! Resolves host names and opens sockets. A slow DNS lookup does not delay other names.
 //!
-//! The system's resolver blocks a thread for seconds when it gets no response, the runtimes have
-//! two to four such threads, and a dead node is dialled many times a second. So each name has at
-//! most one lookup at a time, on its own thread, and the cached addresses are used meanwhile.
+//! Each name has at most one lookup at a time, on its own thread, and the cached addresses are used meanwhile. Lookups
+//! would otherwise occupy all of a runtime's two to four blocking threads: the system's resolver blocks for seconds
+//! when it gets no response, and a dead node is dialled many times a second.
 
 use std::collections::HashMap;
 use std::io;
@@ -181,7 +181,7 @@ mod tests {
         assert!(dialer.resolve("node").await.unwrap_err().to_string().contains("unknown"));
         assert_eq!(dialer.resolve("node").await.unwrap(), [Ipv4Addr::LOCALHOST]);
         assert_eq!(dialer.resolve("node").await.unwrap(), [Ipv4Addr::LOCALHOST], "the resolver failed");
-        // A lookup that takes longer than `USE_KNOWN_AFTER` shows in a later call.
+        // A lookup that takes longer than `USE_KNOWN_AFTER` takes effect only in a later call of `resolve`.
         let moved = async { while dialer.resolve("node").await.unwrap() != [Ipv4Addr::new(192, 0, 2, 7)] {} };
         timeout(LIMIT, moved).await.expect("the node has moved");
         assert_eq!(dialer.resolve("node").await.unwrap(), [Ipv4Addr::new(192, 0, 2, 7)], "the resolver hangs");

@@ -1,5 +1,5 @@
-//! A client's OAuth token, shared by all its connections. The token is refreshed when a connection needs it and it is
-//! about to expire.
+//! A client's OAuth token, shared by all its connections. A token that is about to expire is refreshed when the next
+//! connection authenticates.
 
 use std::io;
 use std::sync::Arc;

@@ -84,7 +84,7 @@ impl Ask for Exchange {
 pub struct ServedVersions(HashMap<i16, RangeInclusive<i16>>);
 
 impl ServedVersions {
-    /// The version of ApiVersions that every server supports, without flexible fields.
+    /// The version in which to send ApiVersions requests. Every server supports it, and it has no tagged fields.
     pub const REQUEST_VERSION: i16 = 2;
 
     pub fn new(response: &ApiVersionsResponse) -> ServedVersions {

@@ -18,8 +18,8 @@ const MAX_IN_FLIGHT: usize = 64;
 
 /// A connection that many callers share. Requests and responses keep the order of the calls.
 ///
-/// Two tasks own the halves of the stream. So dropping the future of a call never leaves a part of
-/// a frame on the wire.
+/// Calls are cancel safe: background tasks read and write the stream, so dropping a call's future never leaves a
+/// partial frame on the wire.
 #[derive(Debug)]
 pub struct PipelinedExchange {
     encoder: Encoder,

@@ -10,8 +10,9 @@ use crate::limits::per_address::{Counted, PerAddress};
 
 /// Limits the connections to the controllers' listener.
 ///
-/// A quarter of the connections is reserved for known addresses: those of controllers and brokers. An unknown address
-/// may use half of the unreserved connections. A known address may use all but half of the reserve.
+/// A quarter of the connections is reserved for known addresses: those of controllers and brokers. A single unknown
+/// address may use half of the unreserved connections. A single known address may use all unreserved connections and
+/// half of the reserved ones.
 pub struct ControllerLimiter {
     limits: Limits,
     handshake_timeout: Duration,

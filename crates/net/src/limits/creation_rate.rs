@@ -56,7 +56,7 @@ mod tests {
         let due: Vec<u128> = (0..14).map(|_| (rate.book(start) - start).as_millis()).collect();
         assert_eq!(due[..11], [0; 11]);
         assert_eq!(due[11..], [100, 200, 300]);
-        // After a pause the allowance is a second's again, not more.
+        // Even after a long pause, a burst is limited to one second's connections.
         let later = start + Duration::from_secs(60);
         let due: Vec<u128> = (0..12).map(|_| (rate.book(later) - later).as_millis()).collect();
         assert_eq!((due[10], due[11]), (0, 100));

@@ -80,7 +80,7 @@ pub(crate) struct ConnectionPermit {
 }
 
 impl ConnectionPermit {
-    /// Wraps the permit of another limiter.
+    /// Wraps a permit that [`ConnectionLimits`] did not issue, such as that of the controller listener.
     pub(crate) fn counted_elsewhere(place: Box<dyn Send>) -> ConnectionPermit {
         ConnectionPermit { _counted: place, is_for_brokers: false }
     }

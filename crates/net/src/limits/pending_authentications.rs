@@ -22,7 +22,7 @@ fn shortest_silent_stay(limit: usize) -> Duration {
 
 /// The connections of a listener that have not completed TLS and authentication. At the limit the oldest is evicted, so
 /// that unauthenticated clients cannot lock others out. Silent connections, which have sent nothing, are evicted first
-/// and after a shorter time, because new clients wait in the accept queue meanwhile.
+/// and have a shorter grace period, because new clients wait in the accept queue until a slot is free.
 #[derive(Clone, Default)]
 pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 

@@ -74,7 +74,8 @@ impl Acceptor {
         Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, log_limiter })
     }
 
-    /// Accepts until the protocol ends the listener or the future is dropped. Both close the port.
+    /// Accepts connections until [`Protocol::serve`] returns `Break` or the future is dropped. The port is closed in
+    /// both cases.
     pub(super) async fn run<P: Protocol>(mut self, mut protocol: P) {
         let mut spare = (P::RETRY == Retry::BackOffAndDisconnect).then(SpareFile::new);
         loop {

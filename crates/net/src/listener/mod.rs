@@ -1,6 +1,7 @@
 //! Listening: one [`Acceptor`] for all listeners, and a file for each protocol that it can serve.
 //!
-//! A protocol implements `acceptor::Protocol`: its limits, and where an admitted connection goes.
+//! Each protocol implements `acceptor::Protocol`, which applies its connection limits and passes admitted connections
+//! to the task or thread that serves them.
 
 mod acceptor;
 mod address_rate;

@@ -1,4 +1,5 @@
-//! Forwards connections to one of several servers, so that one address outlives each of them.
+//! A TCP proxy that forwards connections to one of several servers, so that clients can keep using one address when a
+//! server stops.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -8,8 +8,8 @@ use super::socket::ListeningSocket;
 
 /// A loopback port that stays allocated while no process listens on it.
 ///
-/// An idle connection holds the port, so that new connections are refused. A listening socket would
-/// queue them, and macOS does not respond at all for a socket that is only bound.
+/// An idle TCP connection keeps the port allocated, so that clients get "connection refused". A listening socket would
+/// queue the clients instead. With a socket that is bound but not listening, macOS does not respond to them at all.
 #[derive(Debug)]
 pub struct ReservedPort {
     address: SocketAddr,

@@ -1,8 +1,8 @@
 //! SASL: authentication of connections.
 //!
-//! A listener with a [`SaslServer`] requires each connection to authenticate first, which is the
-//! job of the [`Authenticator`]: it carries the messages of `raftsman_sasl` in Kafka's requests. No
-//! step waits for I/O. The client's side is `dial::auth`.
+//! A listener with a [`SaslServer`] requires each connection to authenticate first. The connection's [`Authenticator`]
+//! handles the SaslHandshake and SaslAuthenticate requests, and passes their SASL messages to the mechanisms in
+//! `raftsman_sasl`. No step waits for I/O. The client's side is `dial::auth`.
 
 mod audit;
 mod authenticator;

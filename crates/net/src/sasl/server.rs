@@ -170,12 +170,13 @@ impl SaslServer {
         }
     }
 
-    /// Whether the OAuth provider has signing keys that this listener cannot use.
+    /// Whether the OAuth provider has signing keys with an unsupported elliptic curve, which this listener cannot use.
     pub fn lacks_some_keys(&self) -> bool {
         self.keys.as_ref().and_then(SigningKeys::current).is_some_and(|keys| keys.has_unsupported_curve())
     }
 
-    /// The first mechanism for which the user has this password. Hashes one password at a time.
+    /// Returns the first enabled mechanism that accepts this user name and password. Concurrent calls take turns, so
+    /// that only one password is hashed at a time.
     async fn mechanism_with(self: Arc<Self>, name: String, password: String) -> Option<Mechanism> {
         let turn = self.salting.clone().acquire_owned().await.ok()?;
         let checked = HTTP_HANDSHAKES.run(async move {

@@ -103,7 +103,8 @@ impl Stream {
         crate::platform::unacknowledged_bytes(&self.socket().tcp)
     }
 
-    /// Lets `write` write directly to the socket of a stream without TLS, once the socket is writable.
+    /// Calls `write` with the socket's file descriptor once the socket is writable, for zero-copy sends. Fails on a
+    /// stream with TLS.
     pub(crate) fn poll_write_with(
         &mut self,
         cx: &mut Context<'_>,
@@ -140,7 +141,7 @@ impl Stream {
         self.into_socket()?.into_tcp().into_std().map(DetachedStream)
     }
 
-    /// Lets another runtime watch the socket from now on.
+    /// Registers the socket with the I/O driver of `runtime` instead of its current runtime.
     pub(crate) fn move_to(&mut self, runtime: &Handle) -> io::Result<()> {
         self.socket().move_to(runtime)
     }

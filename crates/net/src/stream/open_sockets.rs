@@ -18,7 +18,8 @@ impl OpenSockets {
         Registration { descriptor, open: Arc::clone(self) }
     }
 
-    /// Shuts down all connections. Clients notice immediately, even while the thread is blocked.
+    /// Shuts down all sockets and returns their number. Clients notice immediately, even while the network thread that
+    /// owns the sockets is blocked.
     pub(crate) fn hang_up(&self) -> usize {
         let sockets = self.sockets.lock();
         for descriptor in sockets.iter() {

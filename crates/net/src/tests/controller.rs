@@ -28,7 +28,8 @@ const PING_FRAME: u8 = 6;
 const PING: &[u8; 17] = &[0, 0, 8, PING_FRAME, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8];
 const VOTER: [u8; 4] = [127, 0, 0, 1];
 
-/// Eight connections, two of them reserved for known addresses. Silent connections may stay.
+/// A limiter for eight connections, two of them reserved for known addresses. The handshake timeout is so long that
+/// silent connections stay open.
 fn few_places() -> ControllerLimiter {
     ControllerLimiter::new(8, Duration::from_secs(3600))
 }

@@ -1,5 +1,5 @@
-//! Connections end to end over real sockets, with a dispatcher that does what a frame's first bytes
-//! say.
+//! End-to-end tests of connections over real sockets. The first byte of each frame tells the test dispatcher what to
+//! do.
 
 mod authentications;
 mod controller;

@@ -297,7 +297,8 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
         assert!(!ask(anonymous).await.unwrap_or_default().contains("User:"));
     }
 
-    // Handshakes and typed passwords need the threads for handshakes.
+    // TLS handshakes and password checks of HTTP listeners run on the handshake threads, so both wait while those
+    // threads are blocked.
     let (bob, servers) = (keys.client(Some(&keys.issue("bob")), None), [users().unwrap()]);
     let work = HTTP_HANDSHAKES.occupy();
     let mut asking = Box::pin(ask(bob));

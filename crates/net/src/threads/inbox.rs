@@ -41,7 +41,7 @@ impl Inbox {
         receiver
     }
 
-    /// Closes the inbox; the thread ends. Returns the connections that are still waiting.
+    /// Closes the inbox, which makes its network thread end. Returns the connections that are still waiting.
     pub(crate) fn close(&self) -> VecDeque<Accepted> {
         let mut waiting = self.waiting.lock();
         waiting.closed = true;

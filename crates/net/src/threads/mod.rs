@@ -155,8 +155,8 @@ impl NetworkThreads {
         tracing::warn!(connections, "network thread {index} is stalled: replacing it; its clients will reconnect");
     }
 
-    /// Closes all connections and ends the threads. Blocks until they have ended, except for
-    /// replaced ones.
+    /// Closes all connections and ends the threads. Blocks until the threads have ended, but does not wait for those
+    /// that [`Self::replace_stuck`] has replaced.
     pub fn stop(&self) {
         let threads = std::mem::take(&mut *self.threads.lock());
         for thread in &threads {
