@@ -16,8 +16,8 @@ use crate::acl::{AccessRequest, Acl, Denial, DenialCause, Operation, Resource, R
 pub struct AuthorizerSettings {
     /// `super.users`, without `User:`.
     pub super_users: BTreeSet<Arc<str>>,
-    /// The users as which this node authenticates to other nodes. No ACL can deny them the permissions that
-    /// inter-node requests need.
+    /// The user names with which this node authenticates to other nodes. No ACL can deny these users the permissions
+    /// that inter-node requests need.
     pub own_users: BTreeSet<Arc<str>>,
     /// Whether inter-node connections are unauthenticated (`User:ANONYMOUS`). That principal is then granted
     /// ClusterAction until the metadata is loaded. After that, the ACLs decide.
@@ -116,8 +116,8 @@ impl Authorizer {
         resource_type: ResourceType,
     ) -> bool {
         let Some((standard, asked)) = self.asked(caller, operation) else { return true };
-        // Check the empty name first. Only wildcard ACLs match it, so it represents any resource without its own
-        // ACLs.
+        // First check a resource with an empty name. Only wildcard ACLs match that name, so the result applies to every
+        // resource that has no ACLs of its own.
         let cause = match standard.by_acls(image, asked, resource_type, "") {
             Ok(()) => return true,
             Err(DenialCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,

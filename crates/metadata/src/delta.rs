@@ -6,7 +6,8 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 
 use crate::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 
-/// The differences between two images. Publishers act on them without comparing whole images.
+/// The differences between two images, so that the components that react to metadata changes (publishers) need not
+/// compare whole images.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataDelta {
     /// Changed, new and removed partitions, ordered by topic id and index. Each appears once, except that a

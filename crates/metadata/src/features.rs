@@ -30,9 +30,9 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// Level 1 of this feature enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 
-/// Level 1 of this feature enables share groups (KIP-932) and, unlike in Kafka, dead-letter topics
-/// (KIP-1191). Kafka requires level 2 for those. New clusters cannot start at level 2, because
-/// `--release-version 4.3` would then be rejected as a downgrade.
+/// Level 1 of this feature enables share groups (KIP-932) and, unlike in Kafka, dead-letter topics (KIP-1191). Kafka
+/// requires level 2 for dead-letter topics. New clusters cannot start at level 2, because `--release-version 4.3` would
+/// then be rejected as a downgrade.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// Level 1 of this feature enables streams groups (KIP-1071).
@@ -77,7 +77,7 @@ pub fn levels(supported: &[(impl AsRef<str>, i16, i16)], feature: &str) -> Range
 /// Checks that a node supports every finalized level.
 ///
 /// # Errors
-/// The message with which the node stops. It begins with `node`.
+/// A finalized level is not supported, so the node has to stop. The error message begins with `node`.
 pub fn check_supported(image: &MetadataImage, node: &str, supported: &[FeatureRange]) -> Result<(), String> {
     let is_unsupported = |(name, level): &(&Arc<str>, &i16)| !levels(supported, name).contains(level);
     let Some((name, level)) = image.features.iter().find(is_unsupported) else { return Ok(()) };
@@ -86,8 +86,8 @@ pub fn check_supported(image: &MetadataImage, node: &str, supported: &[FeatureRa
     ))
 }
 
-/// The registered brokers that support no level of a feature. During an upgrade, functions that involve
-/// several brokers wait until this list is empty. Fenced brokers are included, because they may return.
+/// Returns the registered brokers that do not know a feature. During a rolling upgrade, a feature that involves several
+/// brokers stays off until this list is empty. Fenced brokers are included, because they may return.
 pub fn brokers_without(image: &MetadataImage, feature: &str) -> Vec<BrokerId> {
     let lacks = |broker: &BrokerRegistration| broker.features.iter().all(|(name, _, _)| &**name != feature);
     image.brokers.values().filter(|broker| lacks(broker)).map(|broker| broker.id).collect()
@@ -169,8 +169,8 @@ pub fn check_link_option(image: &MetadataImage, what: &str) -> Result<(), String
     ))
 }
 
-/// Whether the finalized feature level allows a cluster link's exclusions, promotion IDs and
-/// deleted topics in the metadata.
+/// Whether the finalized feature level allows the cluster link state that level 4 added, such as exclusions, promotion
+/// IDs and deleted mirror topics. `record_level.rs` has the full list.
 pub fn has_link_accounts(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 4
 }

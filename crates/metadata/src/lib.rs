@@ -2,7 +2,8 @@
 //! between two images.
 //!
 //! The crate does no I/O. Controllers decide which records to write, and every node replays them. Brokers and
-//! controllers share their metadata code through this crate alone. `replay` never decides anything and never fails.
+//! controllers share their metadata code through this crate alone. Replay is deterministic, and never fails for a
+//! record that the active controller has checked.
 
 mod acl;
 mod authorizer;

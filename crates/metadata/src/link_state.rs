@@ -5,8 +5,8 @@ use crate::numbered::numbered;
 numbered! {
     /// The state of a mirror topic, or of a whole link. The numbers are stored in the metadata log.
     ///
-    /// A topic becomes writable in three steps, so that every leader has stopped copying before the
-    /// log ends are recorded. Users see the first two under one name.
+    /// A topic becomes writable in three steps, so that every leader has stopped copying before the log ends are
+    /// recorded. Tools show the first two steps under the same name.
     ///
     /// - Promotion: `Promoting` (catch up), `Sealing` (stop, and copy the group offsets), `Promoted`.
     /// - Failover: `FailingOver` (stop), `Aborting` (abort open transactions), `FailedOver`.
@@ -109,7 +109,8 @@ impl LinkState {
         matches!(self, Self::Promoted | Self::FailedOver)
     }
 
-    /// Whether leaders append the source's records. A link in such a state also adds new topics.
+    /// Whether partition leaders copy the source's records in this state. A link in such a state also creates mirror
+    /// topics for new source topics.
     pub fn copies(self) -> bool {
         matches!(self, Self::Following | Self::Promoting)
     }

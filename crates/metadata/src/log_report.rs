@@ -29,8 +29,8 @@ impl LogSummary {
     /// The sort key by which an election finds the most up-to-date log: the leader epoch of the last record, and then
     /// the log end offset (KIP-966).
     ///
-    /// The greater log can still lack committed records: a leader can commit records of an earlier
-    /// epoch after a former leader has written others at the same offsets.
+    /// The log with the greater position can still lack committed records. This happens if a leader commits records of
+    /// an earlier epoch after a former leader has written different records at the same offsets.
     pub fn position(&self) -> (LeaderEpoch, Offset) {
         (self.epochs.first().map_or(LeaderEpoch::NONE, |(epoch, _)| *epoch), self.end)
     }

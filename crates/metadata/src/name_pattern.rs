@@ -29,7 +29,8 @@ impl NamePattern {
         NamePattern::compile(Translator { rest: pattern, is_ascii: false })
     }
 
-    /// Compiles an expression for names of topics. These are ASCII, so Unicode classes stay small.
+    /// Compiles an expression for topic names. Topic names are ASCII, so Unicode classes are restricted to ASCII, which
+    /// keeps the compiled expression small.
     ///
     /// # Errors
     /// As for [`NamePattern::new`].
@@ -348,7 +349,8 @@ mod tests {
         }
     }
 
-    /// Checks Cargo.toml, because proptest enables all Unicode tables in test builds and would hide a missing one.
+    /// This test reads Cargo.toml instead of compiling patterns. proptest enables all Unicode tables of `regex-syntax`
+    /// in test builds, so a table that release builds lack would go unnoticed.
     #[test]
     fn the_release_has_the_unicode_tables() {
         let line = include_str!("../../../Cargo.toml").lines().find(|line| line.starts_with("regex-syntax"));

@@ -12,7 +12,7 @@ pub enum QuotaKind {
     Produce,
     /// Bytes of records in Fetch and ShareFetch responses (KIP-13).
     Fetch,
-    /// Percent of one thread (KIP-124).
+    /// Request handling time, in percent of one thread's time (KIP-124).
     RequestTime,
     /// Partitions that are created or deleted (KIP-599).
     Mutations,

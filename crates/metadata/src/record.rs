@@ -98,7 +98,7 @@ pub enum MetadataRecord {
     },
     /// A partition changed, and its partition epoch rises by one.
     ChangePartition(PartitionChange),
-    /// A partition's remote log was set, or removed if `log` is `None`. The partition epoch stays.
+    /// A partition's remote log was set, or removed if `log` is `None`. The partition epoch does not change.
     SetRemoteLog {
         at: TopicIdPartition,
         log: Option<Arc<RemoteLog>>,
@@ -193,8 +193,8 @@ pub struct PartitionChange {
     pub partition: i32,
     /// The new leader. `Some(None)` leaves the partition without a leader.
     pub leader: Option<Option<BrokerId>>,
-    /// Whether the leader epoch rises by one. It does with every new leader, and when the same
-    /// leader has to start a new term.
+    /// Whether to increment the leader epoch. This is set for every new leader, and also when the current leader needs
+    /// a new epoch.
     pub bump_leader_epoch: bool,
     pub isr: Option<Vec<BrokerId>>,
     pub elr: Option<Vec<BrokerId>>,

@@ -7,11 +7,11 @@
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
 //! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds, moved groups, and deleted, diverged and grown topics of links; generations of log directories |
+//! | 4 | the time of an `Activate` record |
 //!
-//! An older node stops at an unknown record and silently drops an unknown field. So both need a new
-//! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
-//! that a new one does not compile until its level is stated. For a new field, add an arm that
-//! matches when the field is set.
+//! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
+//! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field
+//! does not compile until its level is stated. For a new field, add an arm that matches when the field is set.
 
 use raftsman_types::{ScramCredential, ScramMechanism};
 

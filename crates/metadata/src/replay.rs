@@ -1,10 +1,9 @@
-//! Replays records on an image. Replay accepts every record, gives the same result on every node,
-//! and decides nothing.
+//! Replays records on an image. Replay gives the same result on every node, and makes no decisions of its own.
 //!
-//! A record for something that does not exist has no effect. A record that would break an invariant
-//! of the image (the leader is in the ISR, the ISR is part of the replicas, epochs never fall) is a
-//! bug in `decide`. The active controller finds it with [`MetadataImage::try_replay_record`] and
-//! does not write it, so a node that meets one in a log or a snapshot stops.
+//! A record for something that does not exist has no effect. A record that would break an invariant of the image (the
+//! leader is in the ISR, the ISR is part of the replicas, epochs never fall) is a bug in the controller's `decide`
+//! module. The active controller detects such a record with [`MetadataImage::try_replay_record`] and does not write it.
+//! A node that still finds one in a log or a snapshot panics.
 
 use std::sync::Arc;
 
@@ -46,8 +45,8 @@ impl MetadataImage {
         EntryOutcome::Applied
     }
 
-    /// Replays one record of an entry that is still being decided. The version does not change
-    /// until [`MetadataImage::close_entry`].
+    /// Replays a single record, for example of an entry that the controller is still building. The version does not
+    /// change until [`MetadataImage::close_entry`].
     ///
     /// # Panics
     /// The record breaks an invariant.

@@ -1,8 +1,9 @@
-//! The reasons for which deletion is suspended until an operator confirms.
+//! Guards against deleting data by mistake. After detecting one of the [`SuspensionCause`]s, brokers suspend deletion
+//! until an operator confirms that it is safe.
 //!
-//! Suspensions are not in the metadata log, because one cause is that this log cannot be trusted.
-//! Brokers store suspensions and exchange them through the active controller. Merging is commutative
-//! and a confirmation wins, so all nodes end up with the same set.
+//! Suspensions are not in the metadata log, because a metadata log that cannot be trusted is one of their causes.
+//! Brokers store suspensions and exchange them through the active controller. Merging is commutative and a confirmation
+//! wins, so all nodes end up with the same set.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ const MAX_ENTRIES: usize = 4096;
 /// The kind of a [`Suspension`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SuspensionCause {
-    /// A broker's logs are newer than the metadata.
+    /// A broker's logs are newer than the metadata, as after the metadata was restored from a backup.
     NewerLogs,
     /// A copy of the cluster writes to the same object storage.
     SecondWriter,

@@ -1,8 +1,8 @@
 use super::entry::Acl;
 use super::permissions::{Operation, PatternType, Permission, ResourceType};
 
-/// Selects ACLs to describe or delete. The fields are those of Kafka's requests: a string that is `None` and
-/// the code [`AclFilter::ANY`] select everything.
+/// Selects ACLs to describe or delete. The fields are those of Kafka's requests: a string field that is `None`, or a
+/// numeric field that is [`AclFilter::ANY`], matches every ACL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AclFilter<'a> {
     pub resource_type: i8,

@@ -56,7 +56,7 @@ impl Acls {
         self.0.by_id.iter().map(|(id, acl)| (*id, acl))
     }
 
-    /// The ACLs that a filter selects. Only a filter without a name and a principal visits all ACLs.
+    /// The ACLs that a filter selects. The lookup uses an index, unless the filter has neither a name nor a principal.
     pub fn matching<'a>(&'a self, filter: AclFilter<'a>) -> impl Iterator<Item = (Uuid, &'a Arc<Acl>)> {
         let candidates: Box<dyn Iterator<Item = &'a Rule> + 'a> = match (filter.name, filter.principal) {
             (Some(name), _) => {

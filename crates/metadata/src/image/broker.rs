@@ -45,8 +45,8 @@ pub struct BrokerRegistration {
     pub rack: Option<Arc<str>>,
     /// The online log directories.
     pub directories: Vec<DirectoryId>,
-    /// Log directories that the broker had at an earlier start and cannot use now. Their replicas
-    /// may be usable again after a restart.
+    /// The offline log directories: the broker used them in an earlier run, but cannot use them now. Their replicas may
+    /// be usable again after a restart.
     pub offline_directories: Vec<DirectoryId>,
     pub state: BrokerState,
     /// The supported features, with the lowest and highest level of each.

@@ -18,7 +18,7 @@ pub struct DeletedTopic {
 }
 
 impl DeletedTopic {
-    /// The partitions whose records no broker has in full.
+    /// The partitions of which no broker has a complete replica any more.
     pub fn lost_partitions(&self) -> impl Iterator<Item = i32> + '_ {
         self.topic.partitions.iter().filter(|(_, state)| state.holders().is_empty()).map(|(index, _)| *index)
     }
@@ -65,7 +65,7 @@ impl MetadataImage {
         self.deleted_topics.get(&at.topic_id)?.topic.partition(at.partition)
     }
 
-    /// Whether a partition was undeleted, which means that its log did not start empty.
+    /// Whether a partition was restored by an undelete, and so began with its old records instead of an empty log.
     pub fn is_undeleted(&self, at: TopicIdPartition) -> bool {
         self.undeleted.get(&at.topic_id).is_some_and(|partitions| at.partition < *partitions)
     }

@@ -83,7 +83,8 @@ mod tests {
     use super::*;
     use crate::{MetadataEntry, MetadataRecord};
 
-    /// A letter is an activation of controller 1 at a time of its own, and a dot is any other entry.
+    /// Builds an image from one log entry per character of `entries`. A letter is an activation of controller 1, with a
+    /// different timestamp for each letter. A dot is any other entry.
     fn image(level: i16, entries: &str) -> MetadataImage {
         let set_level = MetadataRecord::SetFeatureLevel { name: RAFTSMAN_METADATA_VERSION.into(), level };
         let mut image = MetadataImage::default();

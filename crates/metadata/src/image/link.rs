@@ -20,8 +20,9 @@ pub struct Link {
     pub owner: Principal,
     pub owner_address: Option<IpAddr>,
     pub settings: LinkSettings,
-    /// The source topics that have grown since the link stopped copying them, with the number of offsets that
-    /// were missing when the link found out. A change of this field does not raise the epoch.
+    /// The source topics that received more records after the link stopped copying them. The value is the number of
+    /// offsets that the mirror topic lacked when the link detected the new records. A change of this field does not
+    /// raise the epoch.
     pub grown_topics: BTreeMap<String, i64>,
     /// The group offsets that differ from the source's after a promotion. Changing them does not raise the epoch.
     pub moved_offsets: Vec<MovedOffset>,
@@ -33,7 +34,7 @@ pub struct MovedOffset {
     pub group_id: String,
     pub topic_id: TopicId,
     pub partition: i32,
-    /// Where the group stopped in the source.
+    /// The group's last committed offset in the source cluster.
     pub source_offset: Offset,
     /// True if the group has a later commit in the source cluster. False if the application has moved to this cluster,
     /// and its offset here is ahead of the source's.
@@ -72,8 +73,8 @@ impl fmt::Debug for SourceProperties {
     }
 }
 
-/// The state of a topic that a link copies or has copied. The state outlives the link, because a link
-/// in the opposite direction needs `ends`.
+/// The state of a topic that a link copies or has copied. The state is kept after the link is deleted, because a later
+/// link in the opposite direction needs the offsets in `ends`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mirror {
     pub link: Arc<str>,
@@ -85,7 +86,7 @@ pub struct Mirror {
     pub epoch: i64,
     /// Why copying has stopped, by partition. A failure of the whole topic has the key [`Mirror::ALL_PARTITIONS`].
     pub failures: BTreeMap<i32, CopyFailure>,
-    /// The time up to which the mirror is known to have all of the source's tombstones. If it is more than
+    /// The time up to which the mirror is known to have all of the source's tombstones. If this time is more than
     /// `delete.retention.ms` ago, the source may have compacted away tombstones that were never copied.
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
@@ -117,11 +118,12 @@ pub struct MirrorEnd {
 pub struct MirrorOffsets {
     /// The source's records below this offset are not copied.
     pub start: Offset,
-    /// The source topic's own `start`, if the source topic is itself a mirror of this topic. This
-    /// cluster keeps the older records until the source's log start offset passes this offset.
+    /// The offset at which the source topic began, if it was created as a mirror of this topic and the link now runs in
+    /// the opposite direction. The source lacks the records below this offset, so this cluster keeps them until the
+    /// source's log start offset passes this offset.
     pub source_start: Offset,
-    /// The oldest offset that the local log must still have to be reused. If the log starts later, a rewind copies
-    /// the whole partition again. -1 forces that.
+    /// The oldest offset that the local log must still have to be reused. If the log starts later, a rewind copies the
+    /// whole partition again. A value of -1 always forces that full copy.
     pub needed_from: Offset,
     /// The end of the records that both clusters had before the rewind.
     pub common_end: Offset,
@@ -131,7 +133,8 @@ pub struct MirrorOffsets {
     pub new_end: Offset,
 }
 
-/// A topic that a link made writable, and that was then deleted. The link does not copy it again.
+/// A former mirror topic that was deleted after its promotion or failover. The link does not copy the source topic
+/// again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedMirror {
     pub source_topic_id: TopicId,

@@ -42,7 +42,8 @@ pub struct MetadataImage {
     pub origin: Option<KafkaOrigin>,
     /// The active controller's `node.id` and the version at which it became active.
     pub controller: Option<(BrokerId, u64)>,
-    /// The latest activations since `raftsman.metadata.version` 4 was finalized, oldest first.
+    /// The history of active controllers, oldest first. It has a limited length, and is recorded only from
+    /// `raftsman.metadata.version` 4 on.
     pub activations: Vector<Activation>,
     /// Finalized feature levels (KIP-584).
     pub features: OrdMap<Arc<str>, i16>,

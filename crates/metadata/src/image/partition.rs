@@ -28,7 +28,7 @@ pub struct PartitionImage {
     /// The eligible leader replicas (KIP-966): they have left the ISR, but have all records below
     /// the high watermark.
     pub elr: Vec<BrokerId>,
-    /// The last leader, remembered while the partition has none.
+    /// The previous leader, while the partition is leaderless.
     pub last_known_leader: Option<BrokerId>,
     pub leader: Option<BrokerId>,
     /// Rises with every new leader.

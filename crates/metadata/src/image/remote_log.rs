@@ -29,8 +29,8 @@ pub struct RemoteLog {
     pub last_epoch: LeaderEpoch,
     /// The size of the copied batches.
     pub bytes: u64,
-    /// An upper bound of the copied records' timestamps, or -1 if nothing is copied. For a piece
-    /// without timestamps, the time of the copy is used.
+    /// An upper bound of the copied records' timestamps, or -1 if nothing is copied. For an object whose records have
+    /// no timestamps, the time of its upload is used. [`i64::MAX`] marks an incomplete copy.
     pub max_timestamp: i64,
     /// The name of the manifest that lists the log's objects, or `None` if nothing has been copied.
     pub manifest: Option<Arc<str>>,

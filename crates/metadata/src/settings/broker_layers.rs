@@ -35,7 +35,7 @@ impl MetadataImage {
     }
 }
 
-/// The setting, followed by those that it falls back to if it is not set. For example,
+/// Returns `name`, followed by the names of its fallback settings in order of precedence. For example,
 /// `log.retention.ms` falls back to `log.retention.hours`.
 fn with_fallbacks(name: &str) -> Vec<&str> {
     if let Some(base) = ConfigKey::overridden(name) {

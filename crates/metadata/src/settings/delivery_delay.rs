@@ -21,7 +21,8 @@ impl MetadataImage {
         topics.try_for_each(|(of, settings)| self.check_delivery_delay(&of.name, settings, file))
     }
 
-    /// Checks the delay among a topic's settings against the values that the topic inherits on each broker.
+    /// Checks that a topic's `delivery.delay.ms` is compatible with its other settings, including the defaults that the
+    /// topic inherits on each broker.
     pub(super) fn check_delivery_delay(
         &self,
         name: &str,

@@ -42,8 +42,8 @@ impl ConfigSource {
 /// The value of a setting in one layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResolvedConfig {
-    /// The name of the setting in this layer: that of the topic setting, or of a broker setting
-    /// that it falls back to.
+    /// The setting's name in this layer: either a topic setting such as `retention.ms`, or its broker synonym such as
+    /// `log.retention.hours`.
     pub name: Arc<str>,
     /// The value, in the unit of the setting `name` and formatted as Kafka returns it.
     pub value: Arc<str>,

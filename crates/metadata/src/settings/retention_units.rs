@@ -2,8 +2,8 @@
 //!
 //! In Kafka, the setting with the finest unit applies, in whichever layer it is set. The controller rejects a dynamic
 //! value that would override a value with a finer unit, but it cannot see the server.properties of other nodes, so
-//! conflicts can still occur. Release 0.2.0 applied the dynamic value in that case. The finer unit therefore takes
-//! precedence only if that does not shorten the retention.
+//! conflicts can still occur. In a conflict, the longer retention applies. Release 0.2.0 applied the dynamic value, so
+//! following Kafka's rule in every case could shorten the retention after an upgrade.
 
 use std::fmt;
 

@@ -4,10 +4,11 @@ use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{MetadataImage, Settings};
 
 impl MetadataImage {
-    /// Checks that all brokers apply a group's retry backoff and order by key.
+    /// Checks that every broker supports `share.retry.backoff.ms` and `share.delivery.order=key`, if the group's
+    /// settings use either.
     ///
     /// # Errors
-    /// The cluster's metadata level still admits brokers that would ignore one of the settings.
+    /// `raftsman.metadata.version` is below 4, so the cluster may have brokers that would ignore these settings.
     pub fn check_share_group_settings(&self, settings: &Settings) -> Result<(), InvalidConfig> {
         let is_ordered = group::SHARE_DELIVERY_ORDER.set_in(settings).is_some_and(|order| order.trim() == "key");
         let has_backoff = group::SHARE_RETRY_BACKOFF_MS.set_in(settings).is_some_and(|backoff_ms| backoff_ms > 0);

@@ -29,9 +29,9 @@ impl ThrottledSide {
 }
 
 impl MetadataImage {
-    /// How fast a broker's throttled replicas may catch up, in bytes per second: the broker's own
-    /// rate, else the one for all brokers, else that of the balancer while it moves something, else
-    /// [`i64::MAX`].
+    /// Returns the rate at which a broker's throttled replicas may catch up, in bytes per second. In order of
+    /// precedence, this is the per-broker rate, the cluster-wide rate, the balancer's throttle while the balancer is
+    /// reassigning partitions, or [`i64::MAX`].
     pub fn throttled_rate(&self, side: ThrottledSide, broker: BrokerId) -> i64 {
         self.rate(side.rate(), broker)
     }

@@ -62,9 +62,8 @@ impl MetadataImage {
         replicas.iter().filter_map(|id| self.broker(*id).map(of_broker)).min().unwrap_or_default()
     }
 
-    /// Whether a replica that lacks acknowledged records may lead a partition of the topic. `file`
-    /// is the value in the controller's own file, which applies if neither topic nor cluster has
-    /// one.
+    /// Whether unclean leader election is enabled for the topic. `file` is the value in the controller's
+    /// server.properties, which applies if neither the topic nor the cluster has a dynamic value.
     pub fn unclean_leader_election(&self, topic: &str, file: bool) -> bool {
         self.topic_or_cluster(topic, topic::UNCLEAN_LEADER_ELECTION_ENABLE, node::UNCLEAN_LEADER_ELECTION_ENABLE)
             .unwrap_or(file)

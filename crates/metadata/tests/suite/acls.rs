@@ -141,7 +141,7 @@ proptest! {
     }
 }
 
-/// CVE-2024-27309.
+/// Guards against Kafka's CVE-2024-27309, in which removing one ACL of a resource made the authorizer ignore others.
 #[test]
 fn deleting_one_of_three_acls_keeps_the_deny_and_changes_no_earlier_image() {
     let topic = Resource::Topic("t");

@@ -1,4 +1,4 @@
-//! The layers that a setting's value in force comes from.
+//! Tests which configuration layer provides the effective value of a setting.
 
 use std::sync::Arc;
 
@@ -224,7 +224,8 @@ fn a_stored_default_retention_of_zero_is_unlimited() {
 #[test]
 fn a_finer_retention_unit_takes_precedence_unless_it_shortens_the_retention() {
     const HOUR: i64 = 3_600_000;
-    // The broker's dynamic setting, the cluster's, the file's; the retention, and whether it is reported.
+    // Columns: the per-broker dynamic setting, the cluster-wide dynamic setting, the setting in server.properties, the
+    // expected retention, and whether a conflict is reported.
     for (own, cluster, file, retention_ms, is_reported) in [
         ("", "hours=1", "ms=-1", -1, true),
         ("", "hours=1", "ms=7200000", 2 * HOUR, true),
