@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// The follower grants these bytes in advance, because it cannot stop data that is already in flight.
 #[derive(Debug, Default)]
 pub struct Allowances {
-    /// Bytes that were allowed and have not arrived yet. Negative if more arrived, because batches
-    /// are never split.
+    /// The granted bytes that have not arrived yet, by subscription. The value can be negative: batches are never
+    /// split, so the leader may send more than was granted.
     outstanding: BTreeMap<u32, i64>,
-    /// All throttled subscriptions, starting with the one whose last allowance is oldest. A new
-    /// subscription goes to the end.
+    /// All throttled subscriptions in round-robin order, least recently served first. A new subscription goes to the
+    /// end.
     queue: VecDeque<u32>,
 }
 
@@ -28,8 +28,7 @@ impl Allowances {
         }
     }
 
-    /// Removes a subscription that is over or no longer throttled. Returns the bytes that it was
-    /// allowed and did not receive.
+    /// Removes a subscription that is over or no longer throttled. Returns its unused allowance in bytes.
     pub fn remove(&mut self, subscription: u32) -> usize {
         let Some(outstanding) = self.outstanding.remove(&subscription) else { return 0 };
         self.queue.retain(|other| *other != subscription);
@@ -44,7 +43,7 @@ impl Allowances {
         self.outstanding.keys().copied()
     }
 
-    /// Withdraws all allowances. Every subscription waits for its next one.
+    /// Withdraws all allowances. Every subscription then waits until [`Self::distribute`] grants it a new allowance.
     pub fn revoke(&mut self) {
         self.outstanding.values_mut().for_each(|outstanding| *outstanding = 0);
     }

@@ -17,12 +17,12 @@ const RESUME_AFTER: Duration = Duration::from_millis(100);
 /// The replication throttle (KIP-73): a token bucket for the bytes that a broker sends, or receives, for throttled
 /// replicas that are out of sync.
 ///
-/// Traffic of in-sync replicas does not count. It cannot wait, because acks depend on it. If it
-/// used up the quota, as in Kafka, the other replicas might never catch up.
+/// Traffic of in-sync replicas is never throttled, because acks depend on it. Unlike in Kafka, that traffic is not
+/// charged to the quota either. Otherwise it could use up the quota, and out-of-sync replicas might never catch up.
 #[derive(Debug, Clone)]
 pub struct CatchUpQuota {
     bytes_per_second: i64,
-    /// What may be sent, in units of 1/[`BYTE`] bytes; negative if too much was sent.
+    /// The available quota, in units of 1/[`BYTE`] bytes. It is negative if the quota was exceeded.
     units: i128,
     filled_at: MonotonicTime,
     waits: bool,
@@ -126,8 +126,8 @@ mod tests {
                 }
             }
             let allowed = rate as u64 * last_ms / 1000;
-            // A batch may be sent early, and the excess of one larger than ten seconds' worth is
-            // forgotten.
+            // The total may exceed the rate by one batch. In addition, the part of a batch beyond ten seconds' worth of
+            // quota (`MAX_OWED`) is never charged.
             let forgotten = (batch as u64).saturating_sub(10 * rate as u64) * (last_ms / 10_000);
             assert!(passed <= allowed + batch as u64 + forgotten, "{rate}: {passed} of {allowed}");
             assert!(passed + rate as u64 / 5 + batch as u64 >= allowed, "{rate}: {passed} of {allowed}");

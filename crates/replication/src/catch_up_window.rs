@@ -1,4 +1,5 @@
-//! Keeps a follower that catches up from delaying the partitions in which it is in sync.
+//! Limits the catch-up traffic to a follower, so that it does not delay the partitions in which that follower is in
+//! sync.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,7 +13,7 @@ const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// partitions, because there are then no produce requests to delay.
 const QUIET_FROM_BYTES: usize = 64 << 20;
 /// The cap on `earned_bytes`, the catch-up bytes that may be sent although the window is full. Each append to a
-/// partition in which the follower lags adds its size to them.
+/// partition in which the follower lags increases `earned_bytes` by the size of the append.
 const MAX_EARNED_BYTES: usize = 8 << 20;
 /// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns to be checked again. The number is limited
 /// because these checks delay newly produced records.
@@ -20,9 +21,9 @@ const CHECKED_PER_TICK: usize = 256;
 
 /// Limits the unacknowledged catch-up records in flight to one follower.
 ///
-/// Newly produced records share the stream and the follower's flushes with catch-up records. Without a limit
-/// they would queue behind as much data as the follower's memory holds. Each append to a lagging partition
-/// allows as many bytes beyond the window, so that the follower catches up however much clients write.
+/// Newly produced records share the stream and the follower's flushes with catch-up records. Without a limit, new
+/// records would queue behind as much catch-up data as the follower's memory holds. For each byte appended to a lagging
+/// partition, one more byte may be sent beyond the window, so that the follower catches up at any produce rate.
 #[derive(Debug)]
 pub struct CatchUpWindow {
     size: usize,
@@ -107,7 +108,8 @@ impl CatchUpWindow {
         position.and_then(|position| self.waiting.remove(position)).is_some()
     }
 
-    /// Makes the next tick return all waiting subscriptions, because producers may depend on any of them.
+    /// Makes the next tick return all waiting subscriptions, because acks=all requests may now be waiting for the
+    /// follower in any of their partitions.
     pub fn check_all(&mut self) {
         self.checks_all = self.has_waiting();
     }

@@ -1,12 +1,12 @@
 //! Keeps compaction from removing tombstones and transaction markers that another replica still needs.
 //!
-//! Compaction removes tombstones and transaction markers after `delete.retention.ms`. A replica
-//! that has the records before one of them and never receives it keeps a deleted key, shows aborted
-//! records, or has a transaction open for ever. Two rules prevent that:
+//! Compaction removes tombstones and transaction markers after `delete.retention.ms`. Suppose a replica has the earlier
+//! records, but the leader removes the tombstone or marker before the replica has received it. That replica then keeps
+//! a deleted key, shows aborted records, or has a transaction open forever. Two rules prevent that:
 //!
 //! 1. Tombstones and markers are removed only below the offset that all replicas have flushed, in sync or not.
-//! 2. A follower that the first rule may not have covered drops its log and copies it again. It may
-//!    not have been a replica for a while, or may have begun its copy from another leader (see
+//! 2. A follower that may have missed a removed tombstone or marker drops its log and copies it again. The first rule
+//!    does not protect a follower that was not a replica for a while, or that began its copy from another leader (see
 //!    [`is_sole_source_of`](crate::Leader::is_sole_source_of)).
 
 use std::ops::Range;

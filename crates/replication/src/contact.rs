@@ -14,27 +14,27 @@ const MAX_WAITING: usize = 32;
 /// Decides whether this broker's partition leaders may keep serving clients, based on its heartbeats to the active
 /// controller.
 ///
-/// The controller fences a broker that is silent for a session, and elects other leaders. So for one session after
-/// sending a heartbeat that got a response, this broker keeps the leaderships that it has in the metadata committed at
-/// the time of the response.
+/// The controller fences a broker, and elects other leaders, after one session timeout without a heartbeat. So a
+/// heartbeat that gets a response acts as a lease, which lasts for one session timeout from when the heartbeat was
+/// sent. The lease covers this broker's leaderships in the metadata that was committed at the time of the response.
 ///
-/// After that a leader may have been replaced, or there may be no controller to replace it. Its
-/// followers know more: see [`FollowerConfirmation`]. A leader continues while the controller or
-/// the followers confirm it, and stops as soon as it learns that it was replaced. (Kafka's leaders
-/// never stop by themselves, and the clients of an isolated leader wait for it.)
+/// Once the lease has expired, a leader cannot tell whether it was replaced or the controllers are down, so it asks its
+/// followers: see [`FollowerConfirmation`]. A leader continues while the controller or the followers confirm it, and
+/// stops as soon as it learns that it was replaced. (In Kafka, an isolated leader never stops serving, so its clients
+/// keep waiting for it.)
 #[derive(Debug, Clone)]
 pub struct ControllerContact {
     session_timeout: Duration,
-    /// When the session was last renewed: the send time of the last heartbeat for which this broker has received a
-    /// response and applied the metadata version in it.
+    /// The send time of the last heartbeat that renewed the session. A heartbeat renews the session once its response
+    /// has arrived and this broker has applied the metadata version in that response.
     last: MonotonicTime,
     /// The metadata version that this broker's replicas have applied.
     metadata_version: u64,
     /// Heartbeat responses that are ahead of this broker's metadata, as (metadata version, heartbeat send time). Each
     /// renews the session once this broker has applied its version.
     waiting: VecDeque<(u64, MonotonicTime)>,
-    /// The controllers have fenced this broker or no longer know its registration, and its metadata
-    /// does not name the new leaders yet.
+    /// Whether the controller has fenced this broker or no longer knows its registration, while this broker's metadata
+    /// does not show the new leaders yet.
     is_deposed: bool,
     pauses: PauseDetector,
     listens_until: MonotonicTime,

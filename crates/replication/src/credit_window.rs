@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-/// A stream that takes longer to use its credit is not limited by the credit.
+/// If a stream takes longer than this to use up its credit, the credit is not the bottleneck, and the window shrinks to
+/// its minimum.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 
 /// The bytes of records that a leader may send before the follower has processed them.
@@ -60,7 +61,8 @@ impl CreditWindow {
             self.target = self.min_size;
             return;
         }
-        // If the link's delay rises, the window first shrinks to its minimum. The old measurement is discarded there.
+        // At the minimum window size, measure the shortest round afresh. This adapts to a rise in network latency,
+        // which first shrinks the window to its minimum.
         self.shortest_round = if round.size == self.min_size { took } else { self.shortest_round.min(took) };
         self.target = (2.0 * round.bytes as f64 * self.shortest_round.div_duration_f64(took)) as usize;
     }

@@ -6,9 +6,8 @@
 //! and the end* of the follower's log with its own log (KIP-279, KIP-595). The follower truncates
 //! its log and asks again until the response is [`LogComparison::Agree`].
 //!
-//! After the metadata is restored from a backup, a leader epoch can be assigned a second time. The driver
-//! detects this from the follower's last batch, and then describes the leader's log as if it lacked that
-//! epoch.
+//! After the metadata is restored from a backup, a leader epoch can be assigned a second time. The caller detects a
+//! reused epoch from the follower's last batch, and then passes a [`LeaderLog`] that omits this epoch.
 
 use raftsman_types::{LeaderEpoch, Offset};
 
@@ -45,9 +44,9 @@ pub enum LogComparison {
         /// The end offset of that epoch in the leader's log.
         end: Offset,
     },
-    /// The leader has none of the follower's records, or cannot compare them. The follower has to
-    /// restart its log at the leader's log start: records below it may come from an earlier leader
-    /// and be on no other replica.
+    /// The leader has none of the follower's records, or cannot compare them. The follower has to restart its log at
+    /// the leader's log start: the follower's records below that offset may come from an earlier leader and be on no
+    /// other replica.
     OutOfRange,
 }
 

@@ -19,7 +19,7 @@ pub enum FollowerEvent {
     Connected,
     /// The stream broke, and all its subscriptions have ended.
     Disconnected,
-    /// The driver has assigned this number to the requested subscription.
+    /// The driver has assigned this number to the subscription that [`FollowerEffect::Subscribe`] requested.
     SubscriptionAssigned {
         subscription: u32,
     },
@@ -68,8 +68,8 @@ pub enum FollowerEvent {
         subscription: u32,
         /// The end offset of the last common epoch in the leader's log.
         leader_end: Offset,
-        /// The largest epoch in the follower's own log that is not later than the leader's diverging epoch, with its
-        /// end offset.
+        /// The result of looking up the leader's diverging epoch in the follower's log: the largest epoch at or below
+        /// it, and that epoch's end offset.
         own: Option<(LeaderEpoch, Offset)>,
     },
     /// The leader rejects the subscription.
@@ -78,7 +78,7 @@ pub enum FollowerEvent {
         error: ErrorCode,
         log_start_offset: Offset,
     },
-    /// The log was truncated or restarted as asked for.
+    /// The driver has completed a [`FollowerEffect::Truncate`] or [`FollowerEffect::Restart`].
     Truncated {
         log: LogPosition,
         /// The last epoch in the log.
@@ -145,7 +145,7 @@ enum FollowerState {
     Backoff(MonotonicTime),
     /// The disk is full. The follower checks it again at this time.
     DiskFull(MonotonicTime),
-    /// The leader rejected this leader epoch. New metadata will bring a later one.
+    /// The leader rejected this leader epoch. The follower waits for metadata with a later leader epoch.
     Fenced,
 }
 

@@ -4,10 +4,9 @@ use raftsman_types::Offset;
 
 /// Returns how far the high watermark may rise, based on the offsets of the replicas that it waits for.
 ///
-/// `members` has one entry for each replica in the maximal ISR and for those about to join it: the offset that the
-/// replica has acknowledged, or `None` if it has not reported that in this leader's epoch and under its current broker
-/// epoch. One unknown member stops the high watermark, because a replica that may be elected must have everything below
-/// it.
+/// `members` has the acknowledged offset of each replica that is in the maximal ISR or about to join it. An entry is
+/// `None` if the replica has not reported an offset in this leader epoch and under its current broker epoch. The result
+/// is then `None` too, because every replica that may be elected must have all records below the high watermark.
 pub fn candidate(members: impl IntoIterator<Item = Option<Offset>>) -> Option<Offset> {
     members.into_iter().try_fold(Offset::MAX, |least, offset| Some(least.min(offset?))).filter(|&o| o < Offset::MAX)
 }

@@ -2,8 +2,8 @@
 
 use raftsman_types::{BrokerId, MonotonicTime, PartitionEpoch};
 
-/// The in-sync replicas as a leader knows them: those that the controller committed, and one change
-/// that it may have committed.
+/// The leader's view of the ISR: the ISR that the controller has committed, and at most one proposed change whose
+/// outcome the leader does not know yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Isr {
     committed: Vec<BrokerId>,
@@ -18,7 +18,7 @@ pub struct PendingProposal {
     /// When to send the proposal again. `None` while a response is expected, or if only the metadata can show the
     /// result.
     pub resend_at: Option<MonotonicTime>,
-    /// When the leader last found that it cannot tell whether the controller has committed the proposal.
+    /// When an AlterPartition request for this proposal last ended with an unknown outcome.
     pub unknown_at: Option<MonotonicTime>,
 }
 
@@ -71,9 +71,9 @@ impl Isr {
         self.pending = None;
     }
 
-    /// Sets the committed ISR from a newer state of the partition. That ends the proposal under
-    /// way: it was based on an older epoch, so either the new state is its result or it can no
-    /// longer take effect. Returns whether the state was new.
+    /// Sets the committed ISR from a newer state of the partition. This drops the pending proposal, which was based on
+    /// an older partition epoch and so has either taken effect or never will. Returns false, and changes nothing, if
+    /// `partition_epoch` is not newer.
     pub fn commit(&mut self, isr: Vec<BrokerId>, partition_epoch: PartitionEpoch) -> bool {
         if partition_epoch <= self.partition_epoch {
             return false;

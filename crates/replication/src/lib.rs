@@ -1,12 +1,13 @@
 //! Replication of one partition: what a leader and a follower may do, and when a record is
 //! committed.
 //!
-//! Pure state machines: events go in, effects come out. [`Leader`] decides the high watermark, the
-//! ISR changes to propose, and what each follower may be sent. [`Follower`] decides where to
-//! truncate its log and what to append. The rules are those of KIP-966 (strict min ISR, maximal ISR
-//! while a change is in progress), KIP-101, KIP-279 and KIP-320 (truncation by leader epoch, never
-//! to the high watermark) and KIP-903 (broker epochs). One rule is our own: with
-//! [`Durability::Flushed`] a replica acknowledges a record only after fsync.
+//! The crate consists of pure state machines: a *driver* (in `raftsman_replica`) feeds them events and performs the
+//! effects that they return. Followers do not send Fetch requests. A follower opens a *stream* to the leader's broker
+//! and *subscribes* to each partition, and the leader then pushes the records. [`Leader`] decides the high watermark,
+//! the ISR changes to propose, and what each follower may be sent. [`Follower`] decides where to truncate its log and
+//! what to append. The rules are those of KIP-966 (strict min ISR, maximal ISR while a change is in progress), KIP-101,
+//! KIP-279 and KIP-320 (truncation by leader epoch, never to the high watermark) and KIP-903 (broker epochs). One rule
+//! is our own: with [`Durability::Flushed`] a replica acknowledges a record only after fsync.
 //!
 //! Reading order: [`epochs`] (do two logs agree?), [`isr`] (which replicas are in sync),
 //! [`high_watermark`], then [`leader`] and [`follower`]. [`CatchUpQuota`] and [`Allowances`]

@@ -9,10 +9,10 @@ use super::{Leader, SubscriptionKey};
 
 /// Whether a leader's followers confirm that no other broker leads.
 ///
-/// The next leader is elected from the maximal ISR or the ELR, unless unclean elections are
-/// allowed. From then on it no longer follows the old leader. So a leader that *all* of these
-/// replicas follow has not been replaced. `min.insync.replicas` followers are not enough: one of
-/// the others may have been elected.
+/// The next leader is elected from the maximal ISR or the ELR, unless unclean elections are allowed. An elected replica
+/// stops following the old leader. So a leader has not been replaced as long as *all* electable replicas follow it.
+/// `min.insync.replicas` followers are not enough, because one of the others may have been elected. To find out who
+/// still follows, the leader sends a *probe* on each replication stream, and the follower responds to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FollowerConfirmation {
     /// No other replica can be elected.
@@ -39,8 +39,8 @@ impl Leader {
     /// Returns whether, and as of when, all electable followers have confirmed that this broker still leads.
     ///
     /// `unclean_default` applies if the metadata does not say whether unclean elections are allowed; pass true if it is
-    /// unknown. `probed` returns, for a subscription, the send time of the last probe that got a response on its
-    /// stream.
+    /// unknown. `probed` looks up a subscription's stream, and returns the send time of the last probe that the
+    /// follower responded to.
     pub fn confirmation(
         &self,
         unclean_default: bool,

@@ -13,8 +13,8 @@ pub struct IsrProposal {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the sender's log, if the sender asks for a higher leader epoch instead of
-    /// a new ISR.
+    /// If set, the proposal does not change the ISR, but asks for a leader epoch above this one, which is the last
+    /// epoch in the sender's log.
     pub log_epoch: Option<LeaderEpoch>,
 }
 
@@ -52,7 +52,8 @@ pub enum LeaderEffect {
         /// The leader's log start, for a follower that has to start there.
         log_start_offset: Offset,
     },
-    /// Stop sending for this subscription. The follower knows that it is over.
+    /// Stop sending for this subscription. The follower needs no notice, because it has ended or replaced the
+    /// subscription itself.
     Forget { key: SubscriptionKey },
     /// Everything below `to` is committed: complete the requests that wait for it.
     HighWatermarkAdvanced { to: Offset },
@@ -62,7 +63,7 @@ pub enum LeaderEffect {
     /// The committed ISR has become smaller than required: fail the requests that wait for a
     /// commit.
     TooFewInSync,
-    /// Propose this to the controller. Report the response, or that there will be none, with
+    /// Send this proposal to the controller. Report the response, or the lack of one, with
     /// [`IsrResponse`](super::LeaderEvent::IsrResponse).
     AlterPartition(IsrProposal),
 }

@@ -2,8 +2,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTim
 
 use crate::Durability;
 
-/// Identifies a follower's subscription to a partition. Later subscriptions of a follower are
-/// greater.
+/// Identifies a follower's subscription to a partition. Among the keys of one follower, a later subscription compares
+/// as greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubscriptionKey {
     pub broker: BrokerId,
@@ -11,7 +11,7 @@ pub struct SubscriptionKey {
     pub broker_epoch: BrokerEpoch,
     /// The number that the follower gave its stream. Increases with every stream it opens.
     pub stream: u64,
-    /// The number of the subscription. Increases on each stream.
+    /// The subscription's number, which increases with every subscription on the same stream.
     pub subscription: u32,
 }
 
@@ -66,10 +66,10 @@ pub struct SubscribeRequest {
 
 /// The controller's response to an [`IsrProposal`](super::IsrProposal).
 ///
-/// The new ISR itself arrives only with the metadata, because the controller may have used newer
-/// settings than this leader knows. Suppose `min.insync.replicas` was raised: a follower removed
-/// from the ISR stays eligible as leader, so nothing may be committed without it under the old
-/// minimum.
+/// The leader takes the new ISR from the metadata, not from this response, because the controller may have used newer
+/// settings than the leader knows. Suppose `min.insync.replicas` was raised, so that a follower removed from the ISR
+/// joins the ELR and may still be elected. A leader that combined the new ISR with the old minimum would commit records
+/// that this follower lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IsrResponse {
     /// The change is made, and the metadata will show it.

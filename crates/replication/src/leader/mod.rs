@@ -29,7 +29,7 @@ pub struct LeaderSettings {
     pub replica_lag_time_max: Duration,
     /// How long to wait before an ISR change is proposed again.
     pub isr_retry: Duration,
-    /// How long after it went unanswered an AlterPartition request may still be applied by the controller.
+    /// How long the controller may still apply an AlterPartition request that got no response.
     pub isr_request_lifetime: Duration,
 }
 
@@ -82,7 +82,8 @@ pub struct Leader {
 }
 
 impl Leader {
-    /// Starts to lead. The driver must have told the log that the epoch starts at its end.
+    /// Starts to lead. The caller must already have recorded in the log that the new leader epoch starts at the log end
+    /// offset.
     ///
     /// `high_watermark` is this replica's last known high watermark. It never falls, because consumers may
     /// have read up to it. The previous leader's high watermark may have been higher.
@@ -339,9 +340,9 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. It
-    /// leaves the ISR later, when it lags or the controller fences it. `probed` receives the send time of the
-    /// last probe acknowledged on earlier streams, and returns the time to store instead.
+    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. The follower
+    /// leaves the ISR later, when it lags or the controller fences it. `probed` maps the replica's old `probed_before`
+    /// to its new value.
     fn end_subscription(
         &mut self,
         now: MonotonicTime,
@@ -420,7 +421,7 @@ impl Leader {
         with_offset.map(|replica| replica.broker)
     }
 
-    /// Whether the high watermark, and with it acks, depend on a broker's replica.
+    /// Whether the high watermark, and therefore acks=all requests, wait for the replica on this broker.
     pub fn waits_for(&self, broker: BrokerId, now: MonotonicTime) -> bool {
         self.replicas.iter().any(|replica| replica.broker == broker && self.holds_high_watermark(replica, now))
     }

@@ -20,7 +20,7 @@ pub(super) struct ReplicaProgress {
     /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
     /// end the newer subscription.
     pub newest: Option<SubscriptionKey>,
-    /// The send time of the last probe that the replica acknowledged on streams that have broken since.
+    /// The send time of the last probe that the replica responded to on an earlier, now broken stream.
     pub probed_before: Option<MonotonicTime>,
     /// The offsets that the replica acked in this leader epoch, and under which broker epoch.
     acked: Option<AckedOffsets>,
@@ -39,8 +39,8 @@ pub(super) struct ReplicaProgress {
     pub blocked_until: MonotonicTime,
 }
 
-/// The lag up to which an out-of-sync follower is about to join the ISR, so that the high watermark waits for it. The
-/// lag is the time that the follower takes to reach a [`LogEndMark`].
+/// An out-of-sync follower with at most this lag is treated as about to join the ISR, and the high watermark waits for
+/// it. The lag is the time that the follower takes to reach a [`LogEndMark`].
 const NEAR: Duration = Duration::from_millis(250);
 /// The alternative to [`NEAR`] for slow disks: a follower is also about to join the ISR if it reaches a
 /// [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have to wait
@@ -121,8 +121,8 @@ impl ReplicaProgress {
     /// ignored.
     pub fn on_ack(&mut self, written: Offset, flushed: Offset, log_start: Offset) {
         if let Some(acked) = &mut self.acked {
-            // The log start offset may fall: a log that is restarted in the middle of a batch then receives
-            // the whole batch.
+            // The log start offset may fall: if the follower restarts its log in the middle of a batch, it still
+            // receives the whole batch, which begins at a lower offset.
             acked.log_start = log_start;
             acked.written = acked.written.max(written);
             acked.flushed = acked.flushed.max(flushed);
@@ -184,8 +184,8 @@ impl ReplicaProgress {
         }
     }
 
-    /// Whether the high watermark should wait for a joining follower that needed the time `took` and `acks`
-    /// acks to reach an earlier log end offset of the leader.
+    /// Whether a follower is so close to the leader that the high watermark should wait for it to join the ISR. `took`
+    /// is the time, and `acks` the number of acks, that the follower needed to reach its last [`LogEndMark`].
     fn is_near(&self, took: Duration, acks: u32) -> bool {
         // If the catch-up time has stopped shrinking, it is bound by network and disk latency, and the
         // follower will not get closer.
