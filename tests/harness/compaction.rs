@@ -1,8 +1,8 @@
 //! The simulator's invariant about compaction detects violations.
 
 use bytes::Bytes;
-use raftsman_testkit::simulation::invariants::{BatchMark, Checked, Truth, check_compaction, records_of};
 use raftsman_records::{BatchBuilder, Compression};
+use raftsman_testkit::simulation::invariants::{BatchMark, Checked, Truth, check_compaction, records_of};
 use raftsman_types::{LeaderEpoch, TopicId, TopicIdPartition, Uuid};
 
 const RULE: &str = "CompactionKeepsNewest";

@@ -1,7 +1,7 @@
 //! The simulator's invariant about the epochs of transaction markers detects violations.
 
-use raftsman_testkit::simulation::invariants::{LoggedMarker, MarkerEpochs};
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
+use raftsman_testkit::simulation::invariants::{LoggedMarker, MarkerEpochs};
 use raftsman_types::{ProducerEpoch, ProducerId, TopicId, TopicIdPartition, Uuid};
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use raftsman_protocol::Str;
 use raftsman_replica::ConsumerLag;
-use raftsman_types::{Offset, TopicId, TopicIdPartition};
+use raftsman_types::{Offset, StableSort, TopicId, TopicIdPartition};
 use rand::seq::SliceRandom;
 
 use crate::api::BrokerState;
@@ -66,7 +66,7 @@ fn lookup_order(lags: &[GroupLag]) -> Vec<usize> {
         *count += 1;
         *round = *count;
     }
-    order.sort_by_key(|(round, _)| *round);
+    order.stable_sort_by_key(|(round, _)| *round);
     order.into_iter().map(|(_, index)| index).collect()
 }
 

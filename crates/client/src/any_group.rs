@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 
 use crate::{
     Client, ClientError, CommittedOffset, GroupDescription, GroupListing, GroupMember, Offsets,
@@ -86,9 +86,9 @@ pub async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, Clie
             let start = |(at, offset): (&TopicPartition, &crate::ShareOffset)| {
                 Some((at.clone(), CommittedOffset { offset: offset.start?, leader_epoch: offset.leader_epoch }))
             };
-            let committed = offsets.iter().filter_map(start).collect();
+            let committed = offsets.iter().filter_map(start).collect_map();
             waiting.extend(offsets.iter().filter(|(_, it)| it.may_wait).map(|(at, it)| (at.clone(), it.waiting)));
-            let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, offset.lag?))).collect();
+            let unfinished = offsets.into_iter().filter_map(|(at, offset)| Some((at, offset.lag?))).collect_map();
             (described.group, committed, unfinished)
         }
     };

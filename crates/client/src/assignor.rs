@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftsman_types::CollectMap;
+
 /// The partitions of each member, by topic.
 pub(crate) type Assignment = BTreeMap<String, BTreeMap<Arc<str>, Vec<i32>>>;
 
@@ -36,7 +38,7 @@ impl Assignor {
 
 /// Gives each partition to the next member that subscribes to its topic.
 fn assign_in_turn(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
-    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
+    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
     let mut turns = members.iter().cycle();
     for (topic, count) in partitions {
         for partition in 0..*count {
@@ -52,7 +54,7 @@ fn assign_in_turn(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeM
 /// Cuts each topic's partitions into runs, one for each member subscribed to it in the order of their ids; the first
 /// members get one more where it does not come out even.
 fn assign_ranges(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
-    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
+    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect_map();
     for (topic, count) in partitions {
         let subscribed: Vec<&String> =
             members.iter().filter(|(_, topics)| topics.contains(topic)).map(|(member, _)| member).collect();

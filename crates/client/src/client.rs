@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_protocol::{ApiKey, Str};
-use raftsman_types::ErrorCode;
+use raftsman_types::{CollectMap, ErrorCode, StableSort};
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
@@ -160,7 +160,7 @@ impl Client {
     /// try; this is for messages to users.
     pub fn unreachable_brokers(&self) -> BTreeMap<i32, String> {
         let unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect()
+        unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect_map()
     }
 
     /// Returns any connection for short requests: to a known broker if possible, otherwise to a
@@ -180,7 +180,7 @@ impl Client {
             candidates[..in_turn].rotate_left(turn);
             if self.inner.options.at_controllers {
                 // In Kafka only the active controller handles all request types.
-                candidates.sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
+                candidates.stable_sort_by_key(|(id, ..)| metadata.controller_id != Some(*id));
             }
             let mut cause = String::new();
             for (id, host, port) in candidates {

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
-use raftsman_types::{ErrorCode, TopicId};
+use raftsman_types::{CollectMap, ErrorCode, StableSort, TopicId};
 
 /// Where a broker is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,7 +95,7 @@ impl Metadata {
                 let port = u16::try_from(b.port).ok()?;
                 Some((b.node_id, BrokerAddress { node_id: b.node_id, host, port, rack }))
             })
-            .collect();
+            .collect_map();
         let mut topics = self.topics.clone();
         for topic in &response.topics {
             let Some(name) = topic.name.as_ref() else { continue };
@@ -163,7 +163,7 @@ fn merge_topic(known: Option<&TopicMetadata>, response: &MetadataResponseTopic) 
             }
         })
         .collect();
-    partitions.sort_by_key(|p| p.index);
+    partitions.stable_sort_by_key(|p| p.index);
     TopicMetadata { error, id, is_internal: response.is_internal, partitions }
 }
 

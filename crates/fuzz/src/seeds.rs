@@ -11,7 +11,7 @@ pub fn golden_frames() -> Vec<Vec<u8>> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../protocol/tests/golden");
     let entries = std::fs::read_dir(&directory).expect("the golden frames are in the repository");
     let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
-    paths.sort();
+    paths.sort_unstable();
     let frames = paths.iter().filter(|path| path.extension().is_some_and(|e| e == "bin"));
     frames.map(|path| std::fs::read(path).expect("a golden frame is readable")).collect()
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use raftsman_client::describe_unserved;
-use raftsman_types::listed;
+use raftsman_types::{StableSort, listed};
 
 use self::Severity::{Critical, Problem, Unknown, Warning};
 use crate::Report;
@@ -48,7 +48,7 @@ impl Report {
                 findings.push(Finding { kind, severity, title, details, is_from_metadata });
             }
         }
-        findings.sort_by_key(|finding| Reverse(finding.severity));
+        findings.stable_sort_by_key(|finding| Reverse(finding.severity));
         findings
     }
 

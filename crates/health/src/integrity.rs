@@ -6,7 +6,7 @@ use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, NodeDescription};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityResponse, DescribedCorruption};
-use raftsman_types::{ErrorCode, listed_of, size, span};
+use raftsman_types::{CollectMap, ErrorCode, listed_of, size, span};
 use tokio::time::{Instant, timeout_at};
 
 use super::nodes::is_reachable;
@@ -49,7 +49,7 @@ pub async fn ask(
         // Kafka does not look for corruption.
         return Integrity::default();
     }
-    Integrity::of(&responses.into_iter().collect(), flags)
+    Integrity::of(&responses.into_iter().collect_map(), flags)
 }
 
 async fn ask_broker(server: &Client, client: &Client, broker: &NodeDescription, deadline: Instant) -> (i32, Response) {

@@ -1,6 +1,6 @@
 use raftsman_client::{ClusterDescription, Metadata, describe_unserved};
 use raftsman_schemas::registry::TOPIC as SCHEMAS_TOPIC;
-use raftsman_types::listed;
+use raftsman_types::{StableSort, listed};
 
 use super::deletion::Deletion;
 use super::directories::Directories;
@@ -106,7 +106,7 @@ impl Report {
         let controller = cluster.controller_id.map_or_else(|| "none".to_owned(), |id| id.to_string());
         let mut lines = vec![format!("Cluster: {}\tController: {controller}", cluster.cluster_id)];
         let mut brokers: Vec<_> = cluster.brokers.iter().collect();
-        brokers.sort_by_key(|broker| broker.node_id);
+        brokers.stable_sort_by_key(|broker| broker.node_id);
         lines.extend(brokers.iter().map(|b| {
             let state = if b.is_fenced { "fenced" } else { "up" };
             format!("Node: {}\tAddress: {}:{}\tState: {state}", b.node_id, b.host, b.port)

@@ -10,7 +10,7 @@ use raftsman_protocol::messages::commit_link_offsets::{
     CommitLinkOffsetsRequest, KeptOffset, LinkedGroup, LinkedOffset,
 };
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
-use raftsman_types::{BrokerId, ErrorCode, Offset, TopicId, Uuid};
+use raftsman_types::{BrokerId, CollectMap, ErrorCode, Offset, StableSort, TopicId, Uuid};
 
 use crate::offsets::{CopiedGroups, GROUPS_PER_REQUEST, group_error, topic_names};
 use crate::round::Round;
@@ -97,7 +97,7 @@ impl LateCommits {
                 by_coordinator.entry(coordinator).or_default().push(group);
             }
         }
-        copied.following.sort();
+        copied.following.stable_sort();
         copied.following.dedup();
         for (broker, groups) in by_coordinator {
             for groups in groups.chunks(GROUPS_PER_REQUEST) {
@@ -121,7 +121,7 @@ impl LateCommits {
                             &difference(round, group, first),
                         ));
                     }
-                    let here = BTreeMap::from_iter(kept.iter().map(|it| ((it.topic_id, it.partition), it.offset)));
+                    let here = kept.iter().map(|it| ((it.topic_id, it.partition), it.offset)).collect_map();
                     for sent in &group.offsets {
                         let key = (id.clone(), sent.topic_id, sent.partition);
                         unchecked.remove(&key);
@@ -151,7 +151,7 @@ fn stored(round: &Round<'_>, selection: &Selection) -> GroupOffsets {
             && round.image.mirrors.get(&it.topic_id).is_some_and(|mirror| mirror.state.is_writable())
             && round.image.topic(it.topic_id).is_some_and(|topic| !selection.excludes_topic(&topic.name))
     });
-    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect()
+    late.map(|it| ((Str::copy_from(&it.group_id), it.topic_id.0, it.partition), it.source_offset)).collect_map()
 }
 
 /// The notes for the late commits that the link has found earlier, which need no source.

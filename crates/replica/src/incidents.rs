@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
+use raftsman_types::{BrokerId, MonotonicTime, StableSort, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
 /// An incident's aggregated line is logged once the incident has not recurred for this long.
@@ -205,7 +205,7 @@ impl Incidents {
     /// Takes the lines that are due, in the order in which their incidents began.
     pub fn take_due(&self, now: MonotonicTime) -> Vec<(Level, String)> {
         let mut due: Vec<_> = self.tallies.lock().extract_if(.., |_, tally| tally.due() <= now).collect();
-        due.sort_by_key(|(_, tally)| tally.first);
+        due.stable_sort_by_key(|(_, tally)| tally.first);
         due.iter().map(|(incident, tally)| (incident.level(), incident.line(&tally.partitions()))).collect()
     }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use raftsman_types::CollectMap;
+
 pub(crate) struct Cache<K, V> {
     budget: usize,
     state: Mutex<State<K, V>>,
@@ -53,7 +55,7 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
         let mut evicted = Vec::new();
         let state = &mut *self.lock();
         if state.bytes + bytes > self.budget {
-            let mut by_age: BTreeMap<_, _> = state.entries.iter().map(|(key, it)| (it.last_use, key.clone())).collect();
+            let mut by_age = state.entries.iter().map(|(key, it)| (it.last_use, key.clone())).collect_map();
             // Freeing a quarter at once spreads the cost of sorting over many insertions.
             while state.bytes + bytes > self.budget / 4 * 3
                 && let Some(entry) = by_age.pop_first().and_then(|(_, key)| state.entries.remove(&key))

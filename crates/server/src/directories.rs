@@ -11,7 +11,7 @@ use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
 use raftsman_log::{LogError, OpenFiles};
-use raftsman_types::{BrokerId, DirectoryId, Uuid};
+use raftsman_types::{BrokerId, DirectoryId, StableSort, Uuid};
 
 use crate::links::{self, LinkError};
 use crate::network::{Machine, open_log_files};
@@ -286,7 +286,7 @@ impl Directories {
         let (mut taken, kept): (Vec<_>, Vec<_>) =
             self.locked.drain(..).partition(|directory| paths.iter().any(|path| path == directory.path()));
         self.locked = kept;
-        taken.sort_by_key(|directory| paths.iter().position(|path| path == directory.path()));
+        taken.stable_sort_by_key(|directory| paths.iter().position(|path| path == directory.path()));
         taken
     }
 

@@ -6,6 +6,7 @@ use raftsman_broker::{BoundListener, Broker, BrokerConfig};
 use raftsman_config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
+use raftsman_types::StableSort;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind, remember_binding};
@@ -136,7 +137,7 @@ fn prepare_directories(config: &ServerConfig) -> Result<Directories, Directories
 fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {
     let mut all: Vec<_> = config.listeners.broker.iter().chain(config.listeners.controllers()).collect();
     // Wildcards come last, so that they leave IPv6 to a listener that has the same port there.
-    all.sort_by_key(|endpoint| endpoint.is_wildcard());
+    all.stable_sort_by_key(|endpoint| endpoint.is_wildcard());
     all.into_iter()
         .map(|it| Ok(BoundListener { name: Arc::from(it.name.as_str()), listener: bind(&config.listeners, it)? }))
         .collect()

@@ -3,7 +3,7 @@ use std::fmt::Debug;
 
 use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::listener;
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, CollectMap};
 
 /// Validates dynamic changes to the keystores and truststores of a node's listeners before they are applied.
 pub trait Stores: Debug + Send + Sync {
@@ -18,5 +18,7 @@ pub trait Stores: Debug + Send + Sync {
 /// A broker's dynamic keystore and truststore settings.
 pub fn altered_stores(image: &MetadataImage, broker: BrokerId) -> BTreeMap<String, String> {
     let own = image.configs.get(&ConfigResource::broker(broker)).into_iter().flat_map(|own| own.iter());
-    own.filter(|(key, _)| listener::is_store(key)).map(|(key, value)| (key.to_string(), value.to_string())).collect()
+    own.filter(|(key, _)| listener::is_store(key))
+        .map(|(key, value)| (key.to_string(), value.to_string()))
+        .collect_map()
 }

@@ -13,7 +13,7 @@ use raftsman_protocol::messages::describe_links::DescribeLinksRequest;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{Table, TableStyle};
 use raftsman_tools::output::say;
-use raftsman_types::listed;
+use raftsman_types::{StableSort, listed};
 
 pub(super) const DRY_RUN: &str = "Nothing was changed (--dry-run).";
 const NO_LINKS: &str = "There are no links. `raftsman link create` adds one.";
@@ -173,7 +173,7 @@ pub(super) fn print_changes(response: &AlterLinkResponse) {
         table.print();
     }
     let mut notes: Vec<_> = response.notes.iter().filter(|note| is_general(&note.kind)).collect();
-    notes.sort_by_key(|note| &note.message);
+    notes.stable_sort_by_key(|note| &note.message);
     for same in notes.chunk_by(|a, b| a.message == b.message) {
         let subjects = listed(same.iter().map(|note| &note.subject), usize::MAX);
         let level = if matches!(&*same[0].kind, "replicas" | "credentials") { "Warning" } else { "Note" };

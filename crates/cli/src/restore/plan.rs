@@ -9,7 +9,7 @@ use raftsman_metadata::{
 };
 use raftsman_settings::{ConfigKey, InvalidConfig, TopicConfig, topic};
 use raftsman_tiering::is_incomplete;
-use raftsman_types::{TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{CollectMap, TopicId, TopicIdPartition, Uuid};
 use ring::digest::{SHA256, digest};
 
 /// The settings that decide which records stay. A topic keeps their values even if it had them from
@@ -99,7 +99,7 @@ impl Plan {
             partitions: self.partitions.len().try_into().ok(),
             replication_factor: self.old_replicas.min(brokers).try_into().ok(),
             assignments: Vec::new(),
-            configs: self.configs.clone().into_iter().chain(TopicSource::Backup(restored).to_entries()).collect(),
+            configs: self.configs.clone().into_iter().chain(TopicSource::Backup(restored).to_entries()).collect_map(),
         }
     }
 }
@@ -110,7 +110,7 @@ fn settings(
     (old_defaults, new_defaults): (&StaticSettings, &StaticSettings),
 ) -> Result<BTreeMap<String, String>, InvalidConfig> {
     let own = image.configs.get(&ConfigResource::topic(old.name.clone())).cloned().unwrap_or_default();
-    let mut configs: BTreeMap<_, _> = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+    let mut configs = own.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
     // These name brokers of the old cluster.
     configs.remove(topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name());
     configs.remove(topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftsman_types::Offset;
+use raftsman_types::{Offset, StableSort};
 
 use super::replica::{ReplicaCheck, State};
 
@@ -46,7 +46,7 @@ pub fn compare(replicas: &[ReplicaCheck]) -> Option<Difference> {
         groups.entry(different.iter().map(|part| digest(replica, *part)).collect()).or_default().push(replica.node_id);
     }
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.sort();
+    groups.stable_sort();
     Some(Difference { offsets, groups })
 }
 

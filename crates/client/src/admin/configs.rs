@@ -10,6 +10,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_protocol::messages::list_config_resources::ListConfigResourcesRequest;
+use raftsman_types::CollectMap;
 
 use crate::connection::check;
 use crate::{Client, ClientError};
@@ -163,7 +164,7 @@ impl Client {
             let entry = result.configs.iter().find(|entry| entry.name.as_str() == key)?;
             Some((result.resource_name.to_string(), entry.value.as_ref()?.to_string()))
         };
-        Ok(response.results.iter().filter_map(value).collect())
+        Ok(response.results.iter().filter_map(value).collect_map())
     }
 
     /// One setting of a broker, `None` where it has no value.

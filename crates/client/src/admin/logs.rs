@@ -11,7 +11,7 @@ use raftsman_protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
 };
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 
 use super::{ByPartition, at};
 use crate::connection::check;
@@ -107,7 +107,7 @@ impl Client {
             let result = check(partition.error_code, None, || format!("moving {at} on broker {node_id}"));
             (at, result)
         });
-        Ok(results.collect())
+        Ok(results.collect_map())
     }
 
     /// The log directories of a broker with all replicas in them.
@@ -131,7 +131,7 @@ fn outcomes(response: &DeleteRecordsResponse) -> ByPartition<i64> {
         let result = check(partition.error_code, None, || format!("deleting records of {at}"));
         (at, result.map(|()| partition.low_watermark))
     });
-    outcomes.collect()
+    outcomes.collect_map()
 }
 
 fn log_dir(result: &DescribeLogDirsResult) -> LogDirDescription {

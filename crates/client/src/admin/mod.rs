@@ -35,7 +35,7 @@ use std::sync::Arc;
 use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::{Request, Str};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
 use crate::client::UNKNOWN_PARTITION_TIMEOUT;
@@ -218,7 +218,9 @@ impl Client {
             let (mut by_leader, mut failed) = (ByLeader::new(), BTreeMap::new());
             let metadata = match self.describe_topics(Some(&topics)).await {
                 Ok(metadata) => metadata,
-                Err(error) => return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect()),
+                Err(error) => {
+                    return (by_leader, partitions.iter().map(|at| (at.clone(), error.clone())).collect_map());
+                }
             };
             for at in partitions {
                 if let Some(leader) = metadata.leader(&at.topic, at.partition) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
@@ -93,7 +93,7 @@ impl Client {
     ) -> BTreeMap<TopicPartition, ClientError> {
         let silent =
             ClientError::TimedOut { ms: max_wait.as_millis(), what: "the leader is not responding".to_owned() };
-        let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
+        let mut unserved = partitions.into_iter().map(|at| (at, silent.clone())).collect_map();
         let asking = async {
             while !unserved.is_empty() {
                 self.probe_leaders(&mut unserved).await;
@@ -125,7 +125,7 @@ impl Client {
                     Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest).await,
                     Err(error) => Err(error),
                 };
-                response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
+                response.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect_map())
             });
         }
         while let Some(Ok(response)) = asking.join_next().await {

@@ -14,7 +14,7 @@ use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribedWaiting,
 };
 use raftsman_protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 
 use super::CoordinatorKey;
 use super::groups::{GroupDescription, GroupMember};
@@ -196,7 +196,7 @@ impl Client {
                 let what = || format!("offsets of {}", topic.topic_name);
                 (topic.topic_name.to_string(), check(topic.error_code, topic.error_message.as_deref(), what))
             });
-            Ok(results.collect())
+            Ok(results.collect_map())
         };
         self.retried("deleting offsets", ask).await
     }

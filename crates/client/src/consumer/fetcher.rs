@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -84,7 +84,7 @@ impl Fetcher {
             Position::Offset(offset) => Some((partition.at.clone(), offset)),
             Position::Ask(_) => None,
         };
-        self.assigned.values().filter_map(known).collect()
+        self.assigned.values().filter_map(known).collect_map()
     }
 
     /// Waits for one leader's response, and returns about `max_bytes` of its records, which may be
@@ -344,7 +344,7 @@ async fn ask(
     partitions: Vec<AssignedPartition>,
 ) -> Fetched {
     let seen = client.metadata().version;
-    let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect();
+    let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect_map();
     let response = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
         true => ask_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
         false => fetch(&client, &options, leader, &partitions).await.map(LeaderResponse::Records),

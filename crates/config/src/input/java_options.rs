@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use raftsman_types::CollectMap;
+
 use super::process::{Variables, process_environment};
 
 /// Variables whose words reach the JVM. Later ones take precedence.
@@ -41,7 +43,7 @@ impl JavaOptions {
     }
 
     pub fn of_process() -> JavaOptions {
-        JavaOptions::read(&process_environment().collect())
+        JavaOptions::read(&process_environment().collect_map())
     }
 
     pub(crate) fn read(variables: &Variables) -> JavaOptions {

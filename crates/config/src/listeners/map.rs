@@ -3,6 +3,7 @@
 //! to advertise.
 
 use raftsman_settings::{List, Setting, node};
+use raftsman_types::StableSort;
 
 use super::authentication::{authenticates, is_closed};
 use super::defaults;
@@ -94,8 +95,9 @@ impl ListenerMap {
             .map(|l| advertised_endpoint(l, &configured, &mut own_host))
             .collect::<Result<Vec<_>, _>>()?;
         check_advertised(settings, &advertised, &configured, &controller_names, &brokers)?;
-        controllers
-            .sort_by_key(|it| (!has_quorum_port(settings, it), controller_names.iter().position(|n| *n == it.name)));
+        controllers.stable_sort_by_key(|it| {
+            (!has_quorum_port(settings, it), controller_names.iter().position(|n| *n == it.name))
+        });
         let mut controllers = controllers.into_iter();
         let controller = controllers.next();
         let of_controllers = controller.as_ref().map_or(&controller_names[0], |listener| &listener.name).clone();

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raftsman_metadata::{Demotion, MetadataImage, SlowResource, Slowness, StaticSettings};
 use raftsman_settings::node::{BROKER_DEMOTION_ENABLE, BROKER_DEMOTION_THRESHOLD_MS};
-use raftsman_types::{BrokerId, MonotonicTime};
+use raftsman_types::{BrokerId, MonotonicTime, StableSort};
 
 use crate::decide::{BrokerReference, why_not_demotable};
 
@@ -168,7 +168,7 @@ impl Degradation {
         }
         let mut effects = self.restorations(now, image, &slow, is_enabled == Some(true));
         slow.retain(|(broker, _)| !image.is_demoted(broker.broker));
-        slow.sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
+        slow.stable_sort_by_key(|(_, slowness)| Reverse(slowness.delay_ms));
         for (broker, slowness) in slow {
             let disabled = (is_enabled != Some(true)).then_some("broker.demotion.enable is false");
             let Some(reason) = disabled.or_else(|| why_not_demotable(image, broker.broker)) else {

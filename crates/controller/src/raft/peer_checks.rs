@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, WallTime};
+use raftsman_types::{BrokerId, CollectMap, WallTime};
 use tokio::time::timeout;
 
 use super::Quorum;
@@ -25,7 +25,7 @@ impl Quorum {
                 None => Some((node.node_id, None)),
             }
         });
-        join_all(asked).await.into_iter().flatten().collect()
+        join_all(asked).await.into_iter().flatten().collect_map()
     }
 
     async fn describe_voter(&self, node: &QuorumNode) -> Option<pb::Member> {

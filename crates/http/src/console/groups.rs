@@ -8,7 +8,7 @@ use raftsman_client::any_group::{Group, Kind, ask};
 use raftsman_client::{GroupListing, OffsetAt, Offsets, WaitingRecords};
 use raftsman_metadata::{MetadataImage, Resource};
 use raftsman_replica::ConsumerLag;
-use raftsman_types::{TopicIdPartition, TopicPartition};
+use raftsman_types::{CollectMap, TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
@@ -49,7 +49,7 @@ impl Progress {
             lag::offsets(&user.client, &image, partitions, OffsetAt::Latest),
         );
         let retained = lag::retained(&user.client, &image, groups, &ends).await;
-        let unread = committed.into_iter().zip(unread).filter_map(|(key, unread)| Some((key, unread?))).collect();
+        let unread = committed.into_iter().zip(unread).filter_map(|(key, unread)| Some((key, unread?))).collect_map();
         Progress { unread, ends, retained }
     }
 
@@ -120,7 +120,7 @@ pub(crate) async fn groups(State(console): State<Shared>, user: ConsoleUser, que
     let is_incomplete = lacks_coordinator(&console.metadata.load()) || (topic.is_some() && groups.len() < found);
     groups.retain(|group| topic.is_none_or(|topic| read_by(group).iter().any(|at| *at.topic == *topic)));
     let progress = Progress::read(&console, &user, &groups, lag::uncommitted(&groups)).await;
-    let details = BTreeMap::from_iter(groups.iter().map(|group| (&group.described.group_id, group)));
+    let details = groups.iter().map(|group| (&group.described.group_id, group)).collect_map();
     listed.retain(|group| topic.is_none() || details.contains_key(&group.group_id));
     let deadline = Instant::now() + STALL_CHECK_TIMEOUT;
     let mut rows = Vec::new();

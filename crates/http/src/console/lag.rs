@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_client::any_group::{Group, Kind, ask};
 use raftsman_client::{Client, GroupListing, OffsetAt, Offsets};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 use serde_json::Value;
 use tokio::task::JoinSet;
 
@@ -71,7 +71,7 @@ pub(super) async fn offsets(
 ) -> Offsets {
     partitions.retain(|at| has_leader(image, at));
     let listed = client.list_offsets(partitions, wanted).await;
-    listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect()
+    listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect_map()
 }
 
 /// The partitions that one of the groups reads without a committed offset.
@@ -85,7 +85,7 @@ pub(super) async fn retained(client: &Client, image: &MetadataImage, groups: &[G
     let mut partitions = uncommitted(groups);
     partitions.retain(|at| ends.contains_key(at));
     let starts = offsets(client, image, partitions, OffsetAt::Earliest).await;
-    starts.iter().filter_map(|(at, start)| Some((at.clone(), (ends.get(at)? - start).max(0)))).collect()
+    starts.iter().filter_map(|(at, start)| Some((at.clone(), (ends.get(at)? - start).max(0)))).collect_map()
 }
 
 /// Asks the groups' coordinators. A group that is gone or moving is left out. The result is ordered by name.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_client::{KeyHash, OffsetAt, ReadRequest};
 use raftsman_metadata::{Operation, Resource};
-use raftsman_types::TopicPartition;
+use raftsman_types::{StableSort, TopicPartition};
 
 use super::response::Failure;
 use super::user::ConsoleUser;
@@ -51,7 +51,7 @@ async fn recent_keys(
     let starts = lag::offsets(&user.client, &image, partitions.clone(), OffsetAt::Earliest).await;
     let mut ends = Vec::from_iter(lag::offsets(&user.client, &image, partitions, OffsetAt::Latest).await);
     ends.retain(|(at, end)| starts.get(at).is_some_and(|start| start < end));
-    ends.sort_by_key(|(at, _)| !preferred.contains(&at.partition));
+    ends.stable_sort_by_key(|(at, _)| !preferred.contains(&at.partition));
     let mut keys = BTreeSet::new();
     for (at, end) in ends.into_iter().take(MAX_PARTITIONS) {
         let from = starts[&at].max(end - MAX_RECORDS_PER_PARTITION);

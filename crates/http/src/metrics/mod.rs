@@ -29,6 +29,7 @@ use raftsman_broker::api::BrokerState;
 use raftsman_controller::ControllerMetrics;
 use raftsman_net::panics::{contain, contained};
 use raftsman_net::{NetworkMetrics, ServerTls};
+use raftsman_types::CollectMap;
 
 use self::broker::Groups;
 use self::page::Page;
@@ -112,7 +113,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, rejections: u64) -> Opt
 async fn groups(broker: &BrokerState) -> Groups {
     let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(broker), broker.coordinator.count_groups());
     let counts = counts.into_iter().map(|((kind, state), count)| ((kind.to_string(), state.to_string()), count));
-    Groups { lags, counts: counts.collect() }
+    Groups { lags, counts: counts.collect_map() }
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use raftsman_types::Offset;
+use raftsman_types::{CollectMap, Offset};
 
 use super::partition_files::{base_offset_of, has_snapshot};
 use super::recovery::Keeping;
@@ -78,7 +78,7 @@ impl LogOpening {
 /// Returns the length of each segment file, by base offset.
 fn segment_lengths(storage: &LogStorage) -> Result<BTreeMap<Offset, u64>, StorageError> {
     let entries = storage.fs.list(&storage.directory).context("list", &storage.directory)?;
-    Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect())
+    Ok(entries.iter().filter_map(|entry| Some((base_offset_of(&entry.name, ".log")?, entry.length))).collect_map())
 }
 
 /// Creates the empty segment files that a corrupt log needs in order to open: a placeholder at `offset` if a whole

@@ -2,7 +2,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, HashMap};
 
 use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType, NO_SEQUENCE};
-use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
+use raftsman_types::{CollectMap, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::entry::{BATCHES_PER_PRODUCER, ProducerEntry};
 use super::unreplicated::UnreplicatedTransactions;
@@ -55,7 +55,7 @@ impl Default for ProducerState {
 impl ProducerState {
     fn of(producers: HashMap<ProducerId, ProducerEntry>) -> ProducerState {
         let open = producers.iter().filter(|(_, entry)| entry.transaction_start >= 0);
-        let open = open.map(|(id, entry)| (entry.transaction_start, *id)).collect();
+        let open = open.map(|(id, entry)| (entry.transaction_start, *id)).collect_map();
         ProducerState { producers, open, forgotten_marker: -1, unreplicated: Default::default() }
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use raftsman_sasl::{
     AuthContext, Credentials, Identity, Mechanism, ScramUsers, ServerAuthenticator, ServerStep, TokenRules, Verifier,
 };
+use raftsman_types::CollectMap;
 use tokio::sync::Semaphore;
 
 use super::audit::{Attempt, AuthenticationLog};
@@ -43,7 +44,7 @@ impl SaslSettings {
     pub fn plain(users: &[(&str, &str)]) -> SaslSettings {
         SaslSettings {
             mechanisms: vec![(Mechanism::Plain, None)],
-            users: users.iter().map(|(name, password)| ((*name).to_owned(), (*password).to_owned())).collect(),
+            users: users.iter().map(|(name, password)| ((*name).to_owned(), (*password).to_owned())).collect_map(),
             own: None,
             token_rules: None,
             token_keys: None,

@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 
 use raftsman_log::CompactionError;
-use raftsman_types::TopicIdPartition;
+use raftsman_types::{StableSort, TopicIdPartition};
 
 /// The order in which logs are compacted. The cleaner looks at all logs once for each round, and
 /// every log that is due then gets one turn.
@@ -20,7 +20,7 @@ impl CompactionQueue {
     /// that failed come after all others.
     pub fn start_round(&mut self, mut due: Vec<(TopicIdPartition, f64)>) {
         let works = |at: &TopicIdPartition| !self.failed.contains(at);
-        due.sort_by(|(a, a_ratio), (b, b_ratio)| works(a).cmp(&works(b)).then(a_ratio.total_cmp(b_ratio)));
+        due.stable_sort_by(|(a, a_ratio), (b, b_ratio)| works(a).cmp(&works(b)).then(a_ratio.total_cmp(b_ratio)));
         self.round = due.into_iter().map(|(at, _)| at).collect();
     }
 

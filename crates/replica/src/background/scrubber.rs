@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use raftsman_types::Offset;
+use raftsman_types::{Offset, StableSort};
 
 use crate::manager::Replicas;
 use crate::partition::core::{Core, Directory};
@@ -85,7 +85,7 @@ impl<'a> Pass<'a> {
         // Hold weak references, because a pass takes days and must not keep deleted replicas in memory.
         let ranked = |replica: Arc<Partition>| (rank(self.directory.id, replica.at), Arc::downgrade(&replica));
         let mut replicas: Vec<_> = replicas.into_iter().map(ranked).collect();
-        replicas.sort_by_key(|(rank, _)| *rank);
+        replicas.stable_sort_by_key(|(rank, _)| *rank);
         let resumed = self.progress.cursor.unwrap_or_else(|| {
             self.progress.started = self.core.wall_time();
             (0, 0)

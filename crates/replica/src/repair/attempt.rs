@@ -10,7 +10,7 @@ use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, Log, LogError, ReadError, SegmentRepair, StorageError};
 use raftsman_metadata::PartitionImage;
 use raftsman_settings::node;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset};
+use raftsman_types::{BrokerId, LeaderEpoch, Offset, StableSort};
 
 use super::blocking;
 use super::peers::{PAGE_BYTES, Peer};
@@ -150,7 +150,7 @@ impl Attempt<'_> {
         let state = &target.state;
         let mut sources = Sources::default();
         let mut others: Vec<BrokerId> = state.replicas.iter().copied().filter(|id| *id != core.me()).collect();
-        others.sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
+        others.stable_sort_by_key(|id| (state.leader != Some(*id), !state.isr.contains(id)));
         for id in others {
             let mut peer = Peer::new(core, id);
             let mut wanted = target.repair.lock().missing();

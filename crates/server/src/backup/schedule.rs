@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftsman_tiering::SnapshotName;
-use raftsman_types::WallTime;
+use raftsman_types::{CollectMap, WallTime};
 
 /// Leaders begin to copy at each multiple of the interval, and the metadata does not say when all
 /// are done. So the metadata is looked at after these parts of the interval.
@@ -45,7 +45,7 @@ impl SnapshotAges {
                 total_ms
             }
         };
-        self.ages_ms = Some(names.iter().rev().map(|name| (*name, age(name))).collect());
+        self.ages_ms = Some(names.iter().rev().map(|name| (*name, age(name))).collect_map());
     }
 
     pub fn youngest_ms(&self) -> Option<i64> {

@@ -11,7 +11,7 @@ use raftsman_records::crc32c;
 use raftsman_rpc::metadata::Batch;
 use raftsman_settings::{ConfigKey, TopicConfig};
 use raftsman_tiering::{Bucket, BucketError, SnapshotName};
-use raftsman_types::{BrokerId, ScramCredential};
+use raftsman_types::{BrokerId, CollectMap, ScramCredential};
 
 const FORMAT: [u8; 4] = *b"RSB1";
 
@@ -89,7 +89,7 @@ fn decode(bytes: &Bytes) -> Result<Snapshot, String> {
     let MetadataEntry { base_version, records } = entry.map_err(|error| error.to_string())?;
     let mut image = MetadataImage::from_snapshot(base_version, records);
     let defaults = image.configs.remove(&file_resource()).unwrap_or_default();
-    let topic_defaults = defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+    let topic_defaults = defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_map();
     Ok(Snapshot { image, topic_defaults })
 }
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use raftsman_controller::METADATA_DIRECTORIES;
 use raftsman_takeover::kraft::{KafkaMetadata, LogReader, Position, ReadError, SegmentEnd};
+use raftsman_types::StableSort;
 
 use super::TakeoverError;
 
@@ -33,8 +34,8 @@ impl Files {
                 files.segments.push((base_offset, path));
             }
         }
-        files.snapshots.sort();
-        files.segments.sort();
+        files.snapshots.stable_sort();
+        files.segments.stable_sort();
         Ok(files)
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use raftsman_types::StableSort;
 use serde_json::json;
 
 use super::{DEFAULT_SERVER, PROFILE_VARIABLE, SERVERS, Variables};
@@ -193,7 +194,7 @@ impl Profiles {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             entries => entries.map_err(Failure::system(format!("cannot read {}", directory.display())))?,
         };
-        entries.sort_by_key(fs::DirEntry::file_name);
+        entries.stable_sort_by_key(fs::DirEntry::file_name);
         let selected = self.selected()?;
         let mut rows = Vec::new();
         for entry in entries {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use raftsman_config::{read_text, resolve_placeholders};
 use raftsman_settings::syntax::{properties, similar};
+use raftsman_types::CollectMap;
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -150,7 +151,7 @@ impl Properties {
     /// The properties that the tool has asked for.
     pub fn used(&self) -> BTreeMap<String, String> {
         let used = self.values.iter().filter(|(key, _)| self.asked.borrow().contains(*key));
-        used.map(|(key, value)| (key.clone(), value.trim().to_owned())).collect()
+        used.map(|(key, value)| (key.clone(), value.trim().to_owned())).collect_map()
     }
 
     /// The keys that the tool has not asked for, each with a similar one that it knows.

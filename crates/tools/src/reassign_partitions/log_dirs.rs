@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use raftsman_client::Client;
-use raftsman_types::{ErrorCode, TopicPartition, plural};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition, plural};
 
 use super::plan::Directories;
 use crate::failure::Failure;
@@ -104,7 +104,7 @@ fn status(replica: &(TopicPartition, i32), wanted: &str, place: &ReplicaDirector
 /// Ends the moves: the replicas stay where they are.
 pub async fn cancel(client: &Client, directories: &Directories) -> Result<(), Failure> {
     let moving = places(client, directories).await?.into_iter().filter(|(_, place)| place.future.is_some());
-    let back: Directories = moving.filter_map(|(replica, place)| Some((replica, place.current?))).collect();
+    let back: Directories = moving.filter_map(|(replica, place)| Some((replica, place.current?))).collect_map();
     if back.is_empty() {
         say!("None of the specified partition moves are active.");
         return Ok(());

@@ -7,7 +7,7 @@ use clap::Args;
 use raftsman_client::{Client, ConsumerRecord, OffsetAt, Offsets, ReadRequest, ResetTo};
 use raftsman_schemas::readable::{FieldFilter, FieldPath};
 use raftsman_schemas::registry::wire::Part;
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition};
 
 use super::position::position;
 use super::record::{Data, DecodedRecord, titles};
@@ -118,7 +118,7 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
 async fn offsets_at(client: &Client, position: ResetTo, ranges: &LogRanges) -> Result<Offsets, Failure> {
     let base = if matches!(position, ResetTo::Shift(1..)) { &ranges.starts } else { &ranges.ends };
     let plan = client.plan_reset(ranges.ends.keys().cloned().collect(), position, base).await?;
-    Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect())
+    Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map())
 }
 
 /// Prints the records of a partition before the offset `end`.

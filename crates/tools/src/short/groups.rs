@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::{Client, GroupMember, Offsets, ResetTo, WaitingRecords};
 use raftsman_settings::syntax::similar;
-use raftsman_types::{ErrorCode, TopicPartition, listed};
+use raftsman_types::{CollectMap, ErrorCode, TopicPartition, listed};
 use serde_json::{Value, json};
 
 use super::position::position;
@@ -211,7 +211,7 @@ async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Format
     let name = &arguments.group;
     let group = find(client, name).await?;
     let committed = group.iter().flat_map(|group| &group.committed);
-    let current: Offsets = committed.map(|(at, committed)| (at.clone(), committed.offset)).collect();
+    let current: Offsets = committed.map(|(at, committed)| (at.clone(), committed.offset)).collect_map();
     let partitions = partitions_to_reset(client, arguments, &current).await?;
     if partitions.is_empty() {
         let why = if group.is_some() { "has no offsets to move" } else { "does not exist" };
@@ -237,7 +237,7 @@ async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Format
         return Ok(());
     }
     confirm(arguments.yes, &format!("Reset group {name} on {servers}"))?;
-    let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect();
+    let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect_map();
     group.map_or(Kind::Consumer, |group| group.kind).alter_offsets(client, name, &offsets).await?;
     complain!("Reset {} of group {name}.", count(offsets.len(), "offset"));
     Ok(())

@@ -30,7 +30,7 @@ use raftsman_protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
-use raftsman_types::{BrokerId, Caller, ErrorCode, Offset, TopicId, Uuid};
+use raftsman_types::{BrokerId, Caller, CollectMap, ErrorCode, Offset, TopicId, Uuid};
 
 use crate::api::authorize::rejectable;
 use crate::api::groups::{offset_commit, offset_delete, offset_fetch};
@@ -75,7 +75,7 @@ pub async fn handle(
         return rewind(&node, &request.rewound).await;
     }
     let mut response = CommitLinkOffsetsResponse::default();
-    let rewound = BTreeMap::from_iter(request.rewound.iter().map(|it| (it.topic_id, it.mirror_epoch)));
+    let rewound = request.rewound.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
     for result in join_all(request.groups.iter().map(|group| copy(&node, group, &rewound))).await {
         let (error, kept) = result?;
         response.group_errors.push(error);
@@ -92,7 +92,7 @@ pub async fn handle(
 
 /// Lowers the committed offsets of this broker's groups to the offsets at which a link rewind truncated the topics.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
-    let epochs = BTreeMap::from_iter(topics.iter().map(|it| (it.topic_id, it.mirror_epoch)));
+    let epochs = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
     let mut response = CommitLinkOffsetsResponse { error_code: error.code(), ..Default::default() };
     for listed in groups {

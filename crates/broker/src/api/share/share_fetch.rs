@@ -13,7 +13,7 @@ use raftsman_protocol::messages::share_fetch::{
     ShareFetchableTopicResponse,
 };
 use raftsman_protocol::{Records, Str};
-use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
+use raftsman_types::{CollectMap, ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
 use super::acknowledging::{
@@ -133,7 +133,7 @@ async fn await_stored(applied: &[AppliedAcknowledgements]) -> BTreeMap<TopicIdPa
     let partitions = applied
         .iter()
         .map(|applied| TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition });
-    partitions.zip(outcomes).collect()
+    partitions.zip(outcomes).collect_map()
 }
 
 fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
@@ -191,7 +191,7 @@ async fn load(
     let each = stream::iter(partitions.to_vec())
         .map(|at| async move { ctx.state.share.partition(group, at, settings).await.err().map(|error| (at, error)) });
     let failed: Vec<_> = each.buffer_unordered(MAX_LOADING).collect().await;
-    failed.into_iter().flatten().collect()
+    failed.into_iter().flatten().collect_map()
 }
 
 /// The state of a ShareFetch request that is acquiring records.

@@ -6,6 +6,7 @@ use raftsman_sasl::Mechanism;
 use raftsman_settings::listener::Prefixed;
 use raftsman_settings::node;
 use raftsman_settings::syntax::jaas::{self, LoginModule};
+use raftsman_types::CollectMap;
 
 use super::values::OfListener;
 use crate::input::{ConfigError, JaasFile, JavaOptions};
@@ -97,7 +98,7 @@ impl ModuleOptions {
             module
         });
         let options = own.into_iter().chain(shared).map(|module| module.options);
-        let options = options.reduce(|first, later| later.into_iter().chain(first).collect());
+        let options = options.reduce(|first, later| later.into_iter().chain(first).collect_map());
         // A template that nobody has filled in gives a password that everybody can guess.
         match options.iter().flatten().find(|(_, value)| value.starts_with("${") && value.ends_with('}')) {
             Some((name, _)) => Err(format!(

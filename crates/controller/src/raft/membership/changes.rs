@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, CollectMap};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::features::check_joiner;
@@ -219,8 +219,8 @@ impl Quorum {
     /// Removes voters so that each `node.id` in `controller.quorum.voters` has only one, and no other node votes.
     async fn remove_wrong_voters(&self, membership: &Membership) {
         let node_of = |id| Some((id, membership.get_node(&id)?));
-        let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect();
-        let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect();
+        let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect_map();
+        let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect_map();
         let node_ids: BTreeSet<BrokerId> = voters.values().copied().collect();
         if node_ids.len() == voters.len() && self.address_book.listed().is_empty() {
             return;

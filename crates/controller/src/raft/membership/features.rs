@@ -1,10 +1,11 @@
 //! Collects the feature levels that the controllers support, and rejects or stops a controller that does not support a
 //! finalized level.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{MetadataImage, features};
+use raftsman_types::CollectMap;
 
 use crate::decide::Controllers;
 use crate::raft::quorum::Quorum;
@@ -23,7 +24,7 @@ impl Quorum {
     pub async fn survey_controllers(&self) -> Controllers {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
-        let mut reports: BTreeMap<_, _> = voters.map(|node| (node.node_id, None)).collect();
+        let mut reports = voters.map(|node| (node.node_id, None)).collect_map();
         reports.insert(self.node_id(), Some(features::supported()));
         let attempts = if self.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
         for _ in 0..attempts {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, Uuid, WaitLog};
+use raftsman_types::{BrokerId, StableSort, Uuid, WaitLog};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
@@ -124,7 +124,7 @@ impl Quorum {
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
         let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
         // Prefer the most recently re-formed quorum, so that members of the quorum that it replaced come last.
-        others.sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
+        others.stable_sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
         } else if own_entry.is_some() {

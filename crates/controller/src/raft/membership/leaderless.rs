@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft::Comparison;
-use raftsman_types::WaitLog;
+use raftsman_types::{CollectMap, WaitLog};
 use tokio::time::{Instant, sleep};
 
 use super::wait_reason::ids;
@@ -93,7 +93,7 @@ impl Quorum {
 }
 
 fn voters_of(membership: &Membership) -> BTreeMap<RaftId, QuorumNode> {
-    membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect()
+    membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect_map()
 }
 
 /// The warning that names the missing voters of a leaderless quorum. `None` if a majority is present.

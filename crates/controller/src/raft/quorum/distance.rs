@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_rpc::raft as pb;
+use raftsman_types::StableSort;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Quorum;
@@ -89,7 +90,7 @@ impl Quorum {
         let members = membership.nodes().filter(|(_, node)| node.node_id != own);
         let mut addresses: Vec<String> =
             listed.chain(members.map(|(_, node)| self.address_book.address_of(node))).collect();
-        addresses.sort();
+        addresses.stable_sort();
         addresses.dedup();
         addresses
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_rpc::raft as pb;
+use raftsman_types::CollectMap;
 
 use super::Quorum;
 use crate::raft::types::{Metrics, RaftId, Vote};
@@ -40,7 +41,7 @@ impl Quorum {
     /// Adapts the timeouts to the flush times of the voters that have responded.
     pub(super) fn adapt_to_flush_times(&self, metrics: &Metrics, responses: &[(RaftId, pb::LogPositionReply)]) {
         let others = responses.iter().map(|(id, response)| (*id, Duration::from_millis(response.flush_ms)));
-        let flush_times = others.chain([(metrics.id, self.log.expected_flush_time())]).collect();
+        let flush_times = others.chain([(metrics.id, self.log.expected_flush_time())]).collect_map();
         let voter_sets = metrics.membership_config.membership().get_joint_config();
         let time = voter_sets.iter().filter_map(|voters| flush_time_of_majority(voters, &flush_times)).max();
         // The configured timeouts already cover flushes shorter than half a heartbeat interval.

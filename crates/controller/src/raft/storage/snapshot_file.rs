@@ -19,6 +19,7 @@ use prost::Message;
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_rpc::controller::SnapshotPart;
 use raftsman_rpc::{metadata, raft as pb};
+use raftsman_types::StableSort;
 use tokio::sync::watch;
 
 use crate::raft::kv::{corruption, crc32c};
@@ -235,7 +236,7 @@ impl SnapshotDirectory {
                 files.push(file);
             }
         }
-        files.sort();
+        files.stable_sort();
         Ok(files)
     }
 

@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_types::Uuid;
+use raftsman_types::{CollectMap, Uuid};
 
 use crate::groups::consumer_protocol::Partitions;
 
@@ -44,8 +44,10 @@ pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Ve
 /// Assigns each member without partitions to one of the partitions with the fewest members.
 fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, assigned: &mut [Partitions]) {
     // Each topic's partitions, ordered by how many additional members share them.
-    let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> =
-        counts.iter().map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect())).collect();
+    let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> = counts
+        .iter()
+        .map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect()))
+        .collect_map();
     for (reader, given) in readers.iter().zip(assigned).filter(|(_, given)| given.is_empty()) {
         let firsts = reader.topics.iter().filter_map(|topic| {
             let (count, partition) = sharers.get(topic)?.first()?;
@@ -111,7 +113,7 @@ fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -
             *shares.entry(*topic).or_default() += ONE_MEMBER / partitions.max(1);
         }
     }
-    shares.into_iter().map(|(topic, share)| (topic, share.div_ceil(ONE_MEMBER) as usize)).collect()
+    shares.into_iter().map(|(topic, share)| (topic, share.div_ceil(ONE_MEMBER) as usize)).collect_map()
 }
 
 impl Reader<'_> {

@@ -7,7 +7,7 @@ use raftsman_broker::peers::broker_client_id;
 use raftsman_client::any_group::Group;
 use raftsman_client::{Client, OffsetAt, Offsets};
 use raftsman_metadata::MetadataImage;
-use raftsman_types::TopicPartition;
+use raftsman_types::{StableSort, TopicPartition};
 use tokio::time::{sleep, timeout};
 
 use super::series::{Point, Sample};
@@ -80,7 +80,7 @@ async fn groups(client: &Client) -> Vec<Group> {
         tracing::debug!(target: LOGGER, "the console's lag charts have a gap: {error}");
         Vec::new()
     });
-    listed.sort_by_key(|group| group.state == "Empty");
+    listed.stable_sort_by_key(|group| group.state == "Empty");
     listed.truncate(MAX_GROUPS);
     lag::describe_groups(client, &listed).await
 }

@@ -20,7 +20,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use raftsman_client::{Client, OffsetAt};
-use raftsman_types::TopicPartition;
+use raftsman_types::{CollectMap, TopicPartition};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
@@ -274,7 +274,7 @@ async fn tail(
             return Ok(respond(found, &scans, search, &decoder));
         }
         let positions = scans.iter().map(|scan| (scan.at.partition, scan.resume_at(Direction::Forward)));
-        start = Start::Cursor(Direction::Forward, positions.collect());
+        start = Start::Cursor(Direction::Forward, positions.collect_map());
         sleep(TAIL_PAUSE).await;
     }
 }

@@ -1,4 +1,3 @@
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupTargetAssignmentMetadataValue, TopicPartition, TopicPartitions,
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
+use raftsman_types::CollectMap;
 
 use super::{Current, Held, MemberState};
 use crate::groups::consumer_protocol::Partitions;
@@ -178,7 +178,7 @@ fn pattern(bytes: Bytes) -> Result<ConsumerGroupRegularExpressionValue, RecordEr
 fn target(bytes: Bytes) -> Result<Partitions, RecordError> {
     let value: ConsumerGroupTargetAssignmentMemberValue = read_versioned(bytes, "target assignment")?;
     let topics = value.topic_partitions.into_iter().filter(|topic| !topic.partitions.is_empty());
-    Ok(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect())
+    Ok(topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect_map())
 }
 
 fn target_value(partitions: &Partitions) -> ConsumerGroupTargetAssignmentMemberValue {
@@ -217,9 +217,9 @@ fn held(topics: &[TopicPartitions], member_epoch: i32) -> Held {
         let epochs = topic.assignment_epochs.as_ref().filter(|epochs| epochs.len() == topic.partitions.len());
         let epoch = |position: usize| epochs.map_or(member_epoch, |epochs| epochs[position]);
         let partitions = topic.partitions.iter().enumerate().map(|(position, index)| (*index, epoch(position)));
-        (topic.topic_id, partitions.collect::<BTreeMap<i32, i32>>())
+        (topic.topic_id, partitions.collect_map())
     };
-    topics.iter().filter(|topic| !topic.partitions.is_empty()).map(topic).collect()
+    topics.iter().filter(|topic| !topic.partitions.is_empty()).map(topic).collect_map()
 }
 
 fn held_value(held: &Held) -> Vec<TopicPartitions> {

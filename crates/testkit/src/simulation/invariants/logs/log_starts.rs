@@ -72,13 +72,7 @@ impl LogStarts {
         Ok(())
     }
 
-    pub fn check(
-        &mut self,
-        node: i32,
-        at: TopicIdPartition,
-        cleanup: Cleanup,
-        now: &ReplicaInspection,
-    ) -> Checked {
+    pub fn check(&mut self, node: i32, at: TopicIdPartition, cleanup: Cleanup, now: &ReplicaInspection) -> Checked {
         let start = now.log_start_offset;
         let furthest = self.furthest.entry(at).or_default();
         *furthest = start.max(*furthest);
