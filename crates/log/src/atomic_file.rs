@@ -56,7 +56,8 @@ pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<
     };
     let length = file.length().context("read", path)?;
     if length > MAX_SMALL_FILE_BYTES {
-        return Err(StorageError::new("read", path, io::Error::other(format!("{length} bytes are too many"))));
+        let reason = format!("the file has {length} bytes, over the limit of {MAX_SMALL_FILE_BYTES}");
+        return Err(StorageError::new("read", path, io::Error::other(reason)));
     }
     let mut bytes = vec![0; length as usize];
     let read = read_full_at(&*file, &mut bytes, 0).context("read", path)?;

@@ -30,8 +30,8 @@ pub struct ReplicaMetrics {
     pub replicated_out: Counter,
     /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
-    /// The traffic counters of each topic. They are keyed by name, so that they continue when a topic is recreated. An
-    /// entry remains after the topic's last replica has left this broker, because a counter must not decrease.
+    /// The traffic counters of each topic. An entry remains as long as a topic has this name, even after its last
+    /// replica has left this broker, because a counter must not decrease.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 

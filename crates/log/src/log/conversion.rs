@@ -153,8 +153,8 @@ impl Original {
         if !error.is_out_of_space() {
             return error;
         }
-        let reason = "the disk is full, and old segments grow to up to three times their size; make room and restart \
-                      the broker"
+        let reason = "the disk is full, and old segments grow to up to three times their size; free disk space and \
+                      restart the broker"
             .to_owned();
         LogError::LegacyFormat { path: self.path.clone(), reason }
     }

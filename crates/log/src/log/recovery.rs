@@ -449,8 +449,8 @@ impl SegmentLoader<'_> {
             tracing::error!(segment = %suspect.segment.display(), offset, "a batch has a wrong leader epoch");
             return Ok(());
         }
-        let reason = "the log never had its leader epoch there, says leader-epoch-checkpoint, \
-                      which can be removed if the batch is to be believed"
+        let reason = "the log never had its leader epoch at this offset, according to leader-epoch-checkpoint; \
+                      remove that file only if you know that the batch is correct"
             .to_owned();
         let path = suspect.segment.clone();
         let position = suspect.position;

@@ -159,7 +159,7 @@ impl SaslCredentials {
 
 impl fmt::Debug for SaslCredentials {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut auth = f.debug_struct("Login");
+        let mut auth = f.debug_struct("SaslCredentials");
         auth.field("mechanism", &self.mechanism()).field("name", &self.user_name()).finish_non_exhaustive()
     }
 }
