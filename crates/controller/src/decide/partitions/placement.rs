@@ -32,7 +32,6 @@ impl Placement {
         let candidates = image
             .brokers
             .values()
-            .filter(|broker| broker.state != BrokerState::ControlledShutdown || image.brokers.len() > 1)
             .filter(|broker| !image.is_cordoned(broker))
             .map(|broker| Candidate {
                 id: broker.id,
