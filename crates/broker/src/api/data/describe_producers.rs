@@ -1,6 +1,6 @@
 //! DescribeProducers (key 61, KIP-664): the state of a partition's idempotent and transactional producers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_log::ActiveProducer;
 use raftsman_protocol::Str;
@@ -22,11 +22,13 @@ pub async fn handle(
     request: DescribeProducersRequest,
     _version: i16,
 ) -> Result<DescribeProducersResponse, CloseReason> {
+    // Duplicates are removed to bound the response: four request bytes can return 10,000 producers.
+    let mut seen: BTreeMap<Str, BTreeSet<i32>> = BTreeMap::new();
     let topics = request.topics.into_iter().map(|topic| {
-        // Duplicate partitions are removed to bound the response: four request bytes can return 10,000 producers.
-        let partitions: BTreeSet<i32> = topic.partition_indexes.into_iter().collect();
-        let partitions = partitions.into_iter().map(|partition| describe(ctx, &topic.name, partition));
-        DescribedProducersTopic { partitions: partitions.collect(), name: topic.name }
+        let seen = seen.entry(topic.name.clone()).or_default();
+        let partitions = topic.partition_indexes.into_iter().filter(|partition| seen.insert(*partition));
+        let partitions = partitions.map(|partition| describe(ctx, &topic.name, partition)).collect();
+        DescribedProducersTopic { partitions, name: topic.name }
     });
     let topics: Vec<DescribedProducersTopic> = topics.collect();
     let codes = topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);

@@ -1,6 +1,7 @@
 //! DescribeShareGroupOffsets (key 90): the offsets of share groups (KIP-932), and their lag
 //! (KIP-1226).
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -33,7 +34,10 @@ pub async fn handle(
     request: DescribeShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<DescribeShareGroupOffsetsResponse, CloseReason> {
-    let groups = join_all(request.groups.into_iter().map(|asked| describe(ctx, asked, request.only_waiting))).await;
+    // Duplicate requests for all topics of a group are removed to bound the response, which lists every partition.
+    let mut seen = HashSet::new();
+    let once = request.groups.into_iter().filter(|asked| asked.topics.is_some() || seen.insert(asked.group_id.clone()));
+    let groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;
     Ok(DescribeShareGroupOffsetsResponse { groups, ..Default::default() })
 }
 

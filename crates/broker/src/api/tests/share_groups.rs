@@ -164,14 +164,10 @@ async fn members_acquire_different_records_and_acknowledgements_are_durable() {
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), [(1, 1, 3)]);
     assert_eq!(acknowledge(&sole, "m2", 1, 1, &[ACCEPT]).await, ErrorCode::None);
 
-    let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None }];
-    let described = sole
-        .broker
-        .ask(&DescribeShareGroupOffsetsRequest { groups, only_waiting: false }, 1)
-        .await
-        .unwrap()
-        .groups
-        .remove(0);
+    let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None }; 2];
+    let request = DescribeShareGroupOffsetsRequest { groups, only_waiting: false };
+    let described = sole.broker.ask(&request, 1).await.unwrap().groups;
+    let [described] = &described[..] else { panic!("a duplicate group is described once: {described:?}") };
     let partition = &described.topics[0].partitions[0];
     assert_eq!((partition.start_offset, partition.lag, partition.error_code), (3, 0, 0), "{described:?}");
 }

@@ -81,11 +81,12 @@ async fn a_replica_tells_of_its_producers() {
         assert_eq!(sole.produce(batch.build(0, LeaderEpoch::NONE), 9).await.error_code, 0);
     }
     let describe = async |name: &str, partition_indexes: Vec<i32>| -> Vec<DescribedProducersPartition> {
-        let topics = vec![DescribeProducersTopic { name: Str::copy_from(name), partition_indexes }];
-        sole.broker.ask(&DescribeProducersRequest { topics }, 0).await.unwrap().topics.remove(0).partitions
+        let topics = vec![DescribeProducersTopic { name: Str::copy_from(name), partition_indexes }; 2];
+        let response = sole.broker.ask(&DescribeProducersRequest { topics }, 0).await.unwrap();
+        response.topics.into_iter().flat_map(|topic| topic.partitions).collect()
     };
     let described = describe("orders", vec![0, 0]).await;
-    assert_eq!((described.len(), described[0].error_code), (1, 0), "named twice it is described once");
+    assert_eq!((described.len(), described[0].error_code), (1, 0), "a duplicate partition is described once");
     let [producer] = &described[0].active_producers[..] else { panic!("{described:?}") };
     assert_eq!((producer.producer_id, producer.producer_epoch, producer.last_sequence), (7, 3, 1));
     assert_eq!((producer.coordinator_epoch, producer.current_txn_start_offset), (-1, -1));

@@ -1,5 +1,7 @@
 //! DescribeTransactions (key 65, KIP-664): the state of transactional ids that this broker coordinates.
 
+use std::collections::HashSet;
+
 use futures::future::join_all;
 use raftsman_coordinator::transactions::{Reply, Request};
 use raftsman_protocol::Str;
@@ -17,7 +19,10 @@ pub async fn handle(
     request: DescribeTransactionsRequest,
     version: i16,
 ) -> Result<DescribeTransactionsResponse, CloseReason> {
-    let described = request.transactional_ids.into_iter().map(|id| describe(ctx, id, version));
+    // Duplicate ids are removed to bound the response, because a transaction can have many partitions.
+    let mut seen = HashSet::new();
+    let once = request.transactional_ids.into_iter().filter(|id| seen.insert(id.clone()));
+    let described = once.map(|id| describe(ctx, id, version));
     let transaction_states = join_all(described).await.into_iter().collect::<Result<_, CloseReason>>()?;
     Ok(DescribeTransactionsResponse { transaction_states, ..Default::default() })
 }
