@@ -4,8 +4,9 @@ use raftsman_testkit::{ProcessNode, WAIT_TIMEOUT, wait_until};
 
 /// Runs a shell script as a node until it ends, and drops the node without checking it.
 fn ignore_node_that(script: &str) {
-    let directory = tempfile::tempdir().unwrap();
-    let mut node = ProcessNode::new(1, "127.0.0.1:1".parse().unwrap(), directory.path().to_owned(), Vec::new());
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let mut node =
+        ProcessNode::new(1, "127.0.0.1:1".parse().expect("an address"), directory.path().to_owned(), Vec::new());
     node.launch_through(&["sh", "-c", script]);
     node.run_program(Some("sh".into()));
     node.start();

@@ -12,7 +12,7 @@ use raftsman_protocol::messages::write_txn_markers::{
 };
 use raftsman_types::{CollectMap, TopicPartition};
 
-use super::{ByPartition, CoordinatorKey, at};
+use super::{CoordinatorKey, at};
 use crate::connection::check;
 use crate::{Client, ClientError, Connection};
 
