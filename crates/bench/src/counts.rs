@@ -9,7 +9,7 @@ use crate::meter::{ThreadTimes, thread_sleeps};
 use crate::report::Result;
 
 /// Partitions, records of 1 KiB per batch, and requests.
-const CASES: [(i32, i64, i64); 4] = [(1, 1, 3_000), (10, 1, 2_000), (100, 1, 300), (1, 1_000, 500)];
+pub const CASES: [(i32, i64, i64); 4] = [(1, 1, 3_000), (10, 1, 2_000), (100, 1, 300), (1, 1_000, 500)];
 const WARM_UP_REQUESTS: i64 = 100;
 
 pub fn run() -> Result {

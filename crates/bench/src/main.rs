@@ -29,6 +29,7 @@ mod registry;
 mod repair;
 mod replicas;
 mod report;
+mod requests;
 mod rolling;
 mod scaling;
 mod scratch;
@@ -99,6 +100,8 @@ enum Alone {
         #[arg(long, default_value_t = 3, value_parser = count().range(1..))]
         rounds: usize,
     },
+    /// CPU of Produce, Fetch and a share group, relative to another Raftsman binary
+    Requests { other: PathBuf },
     /// CPU that the kernel alone needs to store and to serve a gigabyte
     Floor,
     /// Latency and cost next to Apache Kafka, as a table and as plots
@@ -218,6 +221,7 @@ fn run_alone(benchmark: Alone) -> Result {
     match benchmark {
         Alone::Headline => suites::run_headline(),
         Alone::Compare { other, rounds } => suites::run_comparison(&other, rounds),
+        Alone::Requests { other } => requests::run(&other),
         Alone::Floor => floor::run(),
         Alone::Versus(options) => versus::run(&options),
         Alone::Groups { members } => groups::run(members),

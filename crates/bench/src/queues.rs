@@ -2,6 +2,7 @@
 //! each key in order.
 
 use std::cell::Cell;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
@@ -9,18 +10,19 @@ use raftsman_client::{
     Acknowledgement, Client, ClientError, ClientOptions, Consumer, ConsumerOptions, Producer, ProducerOptions,
     ProducerRecord, ShareConsumer, ShareOptions, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, raftsman_binary};
 use raftsman_types::TopicPartition;
+use tokio::runtime::{Builder, Runtime};
 
-use crate::meter::Meter;
+use crate::meter::ThreadTimes;
 use crate::processes::start_cluster;
 use crate::report::{Result, figure, spread};
 use crate::setup::create_small_topic;
 
 const TOPIC: &str = "jobs";
 const KEYS: usize = 1000;
-const RECORDS: usize = 500_000;
-const CPU_ROUNDS: usize = 7;
+const RECORDS: usize = 200_000;
+const CPU_ROUNDS: usize = 15;
 const JOB: Duration = Duration::from_millis(20);
 const POLL: Duration = Duration::from_millis(100);
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -33,34 +35,56 @@ struct Workload {
     records: usize,
 }
 
-pub fn run() -> Result {
-    let cluster = start_cluster(ClusterOptions::new(1, &[]));
-    create_small_topic(&cluster, TOPIC, &[]);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let client = runtime.block_on(cluster.access().connect(ClientOptions::default()))?;
-    runtime.block_on(fill(client.clone()))?;
-    let configure = |group: &str, settings: &str| {
-        let settings = format!("share.auto.offset.reset=earliest{settings}");
-        cluster.tools().run("kafka-configs", &["--alter", "--group", group, "--add-config", &settings])
-    };
+/// One node with a backlog of jobs.
+pub struct Queue {
+    cluster: ProcessCluster,
+    runtime: Runtime,
+    client: Client,
+}
 
-    let mut cpu_ms = Vec::new();
-    for round in 0..=CPU_ROUNDS {
-        let group = format!("default-{round}");
-        configure(&group, "")?;
-        let meter = Meter::of_nodes(&cluster);
+impl Queue {
+    pub fn start(program: &Path) -> Result<Queue> {
+        let cluster = start_cluster(ClusterOptions { program: Some(program.into()), ..ClusterOptions::new(1, &[]) });
+        create_small_topic(&cluster, TOPIC, &[]);
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let client = runtime.block_on(cluster.access().connect(ClientOptions::default()))?;
+        runtime.block_on(fill(client.clone()))?;
+        let queue = Queue { cluster, runtime, client };
+        // The first group creates the coordinators' topics.
+        queue.drain("warm-up")?;
+        Ok(queue)
+    }
+
+    /// Reads the backlog with a new share group that has the default settings. Returns the node's CPU time for a
+    /// million records.
+    pub fn drain(&self, group: &str) -> Result<Duration> {
+        self.configure(group, "")?;
+        let before = ThreadTimes::of_nodes(&self.cluster)?;
         let workload = Workload { workers: 4, max_records: 100, job: None, records: RECORDS };
-        runtime.block_on(share(&cluster, &group, &workload))?;
-        // The first round creates the coordinators' topics.
-        cpu_ms.extend((round > 0).then(|| meter.read().cpu_seconds * 1e9 / RECORDS as f64));
+        self.runtime.block_on(share(&self.cluster, group, &workload))?;
+        Ok(ThreadTimes::of_nodes(&self.cluster)?.since(&before).mul_f64(1e6 / RECORDS as f64))
+    }
+
+    fn configure(&self, group: &str, more_settings: &str) -> Result {
+        let settings = format!("share.auto.offset.reset=earliest{more_settings}");
+        self.cluster.tools().run("kafka-configs", &["--alter", "--group", group, "--add-config", &settings])?;
+        Ok(())
+    }
+}
+
+pub fn run() -> Result {
+    let queue = Queue::start(&raftsman_binary())?;
+    let mut cpu_ms = Vec::new();
+    for round in 0..CPU_ROUNDS {
+        cpu_ms.push(queue.drain(&format!("default-{round}"))?.as_secs_f64() * 1e3);
     }
     figure("broker CPU for a million records, default share group", spread(cpu_ms, "ms"), "");
 
-    let alone = runtime.block_on(consume_alone(client))?;
+    let alone = queue.runtime.block_on(consume_alone(queue.client.clone()))?;
     figure("one ordinary consumer, jobs of 20 ms", format!("{alone:.1} /s"), "");
-    configure("ordered", ",share.delivery.order=key")?;
+    queue.configure("ordered", ",share.delivery.order=key")?;
     let workload = Workload { workers: 50, max_records: 5, job: Some(JOB), records: 20_000 };
-    let rate = runtime.block_on(share(&cluster, "ordered", &workload))?;
+    let rate = queue.runtime.block_on(share(&queue.cluster, "ordered", &workload))?;
     figure("50 workers, 1,000 keys in order", format!("{rate:.0} /s, {:.1} times", rate / alone), "30 times");
     Ok(())
 }

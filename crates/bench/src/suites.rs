@@ -36,6 +36,7 @@ pub fn run_headline() -> Result {
 pub fn run_comparison(other: &Path, rounds: usize) -> Result {
     let other = other.canonicalize().map_err(|error| format!("{}: {error}", other.display()))?;
     let binary = raftsman_binary();
+    run("requests", &[&other.display().to_string()], &binary)?;
     let versus = format!("versus large json --systems raftsman --replicas 1 --rounds {rounds} --records 1000000");
     run(&versus, &["--also", &format!("other={}", other.display())], &binary)?;
     for benchmark in ["long-link", "threads", "many-partitions"] {

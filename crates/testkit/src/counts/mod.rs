@@ -1,6 +1,7 @@
 //! Counts the allocations and copies of single requests on three nodes.
 //! The binary must be linked dynamically to glibc.
 
+use std::path::Path;
 use std::process::Command;
 use std::time::SystemTime;
 
@@ -52,14 +53,26 @@ impl CountedCluster {
         let flags = ["-O2", "-Wall", "-fno-builtin", "-shared", "-fPIC", "-o"];
         execute(Command::new("cc").args(flags).args([&library, &source])).expect("a C compiler");
         std::fs::write(&counters, [0; 16]).expect("a writable directory");
+        CountedCluster::start_nodes(None, &[("LD_PRELOAD", &library), ("RAFTSMAN_COUNTERS", &counters)], directory)
+    }
+
+    /// Starts a cluster for measuring CPU time, which the counters would increase. It does not support
+    /// [`count`](CountedCluster::count).
+    pub fn without_counters(program: &Path) -> CountedCluster {
+        CountedCluster::start_nodes(Some(program), &[], TempDir::new().expect("a temporary directory"))
+    }
+
+    fn start_nodes(program: Option<&Path>, environment: &[(&str, &Path)], directory: TempDir) -> CountedCluster {
         // With a long session, a stalled machine moves no leader.
         let options = ClusterOptions::new(3, &[("min.insync.replicas", "3"), ("broker.session.timeout.ms", "60000")]);
-        let mut cluster = ProcessCluster::prepare(&ClusterOptions { ends_with_thread: true, ..options });
+        let program = program.map(Path::to_owned);
+        let mut cluster = ProcessCluster::prepare(&ClusterOptions { ends_with_thread: true, program, ..options });
         for node in &mut cluster.nodes {
             node.unset("num.network.threads");
             node.set("num.replica.fetchers", "1");
-            node.set_environment("LD_PRELOAD", &library.display().to_string());
-            node.set_environment("RAFTSMAN_COUNTERS", &counters.display().to_string());
+            for (name, path) in environment {
+                node.set_environment(name, &path.display().to_string());
+            }
         }
         cluster.start_nodes();
         let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");

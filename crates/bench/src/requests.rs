@@ -1,0 +1,61 @@
+//! The CPU time of requests, relative to another binary. The clusters of both binaries run at the same time and serve
+//! short blocks of requests in turns, so that a change in the host's load affects both alike.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use raftsman_testkit::counts::CountedCluster;
+use raftsman_testkit::raftsman_binary;
+
+use crate::counts::CASES;
+use crate::meter::ThreadTimes;
+use crate::queues::Queue;
+use crate::report::{Result, figure};
+
+/// The number of blocks for each binary and kind of request.
+const BLOCKS: i64 = 30;
+
+pub fn run(other: &Path) -> Result {
+    let programs = [raftsman_binary(), other.canonicalize().map_err(|error| format!("{}: {error}", other.display()))?];
+    println!("  CPU of this build; its ratio to the other: median (quartiles) of {BLOCKS} pairs");
+    for (partitions, records, requests) in CASES {
+        compare_produce_and_fetch(&programs, partitions, records, requests / BLOCKS)?;
+    }
+    let queues = [Queue::start(&programs[0])?, Queue::start(&programs[1])?];
+    compare("Default share group, a million records", |side, block| queues[side].drain(&format!("group-{block}")))
+}
+
+fn compare_produce_and_fetch(programs: &[PathBuf; 2], partitions: i32, records: i64, per_block: i64) -> Result {
+    let clusters = programs.each_ref().map(|program| CountedCluster::without_counters(program));
+    let topics = clusters.each_ref().map(|cluster| cluster.topic(partitions, records));
+    let measure = |side: usize, block: i64, request: &dyn Fn(i64) -> bool| {
+        let before = ThreadTimes::of_nodes(&clusters[side].cluster)?;
+        if !(block * per_block..(block + 1) * per_block).all(request) {
+            return Err("a request failed".into());
+        }
+        Ok(ThreadTimes::of_nodes(&clusters[side].cluster)?.since(&before).div_f64(per_block as f64))
+    };
+    let case = format!("{partitions} × {records} KiB");
+    compare(&format!("Produce, {case}"), |side, block| measure(side, block, &|_| topics[side].produce()))?;
+    compare(&format!("Fetch, {case}"), |side, block| measure(side, block, &|batch| topics[side].fetch(batch)))
+}
+
+/// Prints one row. `measure` gets the side, which is 0 for this build and 1 for the other, and the number of the block.
+fn compare(name: &str, measure: impl Fn(usize, i64) -> Result<Duration>) -> Result {
+    let mut own_times = Vec::new();
+    let mut ratios = Vec::new();
+    for block in 0..BLOCKS {
+        let mut times = [Duration::ZERO; 2];
+        let order = if block % 2 == 0 { [0, 1] } else { [1, 0] };
+        for side in order {
+            times[side] = measure(side, block)?;
+        }
+        own_times.push(times[0]);
+        ratios.push(times[0].div_duration_f64(times[1]));
+    }
+    own_times.sort_unstable();
+    ratios.sort_unstable_by(f64::total_cmp);
+    let [low, median, high] = [1, 2, 3].map(|quarter| ratios[ratios.len() * quarter / 4]);
+    figure(name, format!("{:.2?}; {median:.2} ({low:.2}–{high:.2})", own_times[own_times.len() / 2]), "");
+    Ok(())
+}
