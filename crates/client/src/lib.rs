@@ -1,4 +1,4 @@
-//! A small Kafka client for the command-line tools, the console, the HTTP proxy and the tests.
+//! A small Kafka client for the command-line tools, the console, the REST proxy and the tests.
 //!
 //! It has an admin client, an idempotent producer that keeps each partition in order when a broker
 //! dies, a transactional producer, a consumer with manual assignment, consumer groups and share

@@ -1,4 +1,4 @@
-//! What the settings of the console, the schema registry and the HTTP proxy have in common.
+//! What the settings of the console, the schema registry and the REST proxy have in common.
 
 use raftsman_settings::{Setting, node};
 

@@ -1,4 +1,4 @@
-//! The settings of the two REST APIs: the schema registry and the HTTP proxy.
+//! The settings of the two REST APIs: the schema registry and the REST proxy.
 
 use std::time::Duration;
 

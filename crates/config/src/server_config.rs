@@ -50,7 +50,7 @@ pub struct ServerConfig {
     pub console: Option<ConsoleConfig>,
     /// `None` if the node serves no schema registry.
     pub registry: Option<RestListener>,
-    /// `None` if the node serves no HTTP proxy.
+    /// `None` if the node serves no REST proxy.
     pub proxy: Option<(RestListener, ProxyOptions)>,
     /// If `offsets.topic.replication.factor` is not set, less than 3 in a cluster of one or two nodes.
     pub offsets_topic_replication_factor: i16,

@@ -1,4 +1,4 @@
-//! Starts the listeners of the schema registry and of the HTTP proxy. A failure is only logged,
+//! Starts the listeners of the schema registry and of the REST proxy. A failure is only logged,
 //! because the node works without them and other brokers serve the same.
 
 use std::io;
@@ -25,7 +25,7 @@ pub(crate) fn start_registry(
 
 pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
     let (listener, options) = config.proxy.as_ref()?;
-    start("HTTP proxy", node::HTTP_PROXY_LISTENER, listener, |socket| {
+    start("REST proxy", node::HTTP_PROXY_LISTENER, listener, |socket| {
         let socket = socket.with_tls(security.proxy.clone());
         let bootstrap = own_address(broker).map_err(io::Error::other)?;
         HttpThread::proxy(socket, broker.state(), bootstrap, listener.needs_authentication, options.clone())

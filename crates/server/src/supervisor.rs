@@ -21,7 +21,7 @@ use crate::{backup, health_endpoint, remote, running_settings};
 pub(crate) struct Supervisor {
     pub controller: Option<ControllerHandle>,
     pub broker: Option<BrokerHandle>,
-    /// The console, the schema registry and the HTTP proxy.
+    /// The console, the schema registry and the REST proxy.
     pub http: [Option<HttpThread>; 3],
     pub directories: Directories,
     /// The configuration that the node was started with.

@@ -1,4 +1,4 @@
-//! The HTTP proxy in clusters of processes.
+//! The REST proxy in clusters of processes.
 
 mod consumers;
 mod kills;

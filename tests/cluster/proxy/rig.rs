@@ -1,4 +1,4 @@
-//! A client of the HTTP proxy.
+//! A client of the REST proxy.
 
 use std::net::{SocketAddr, TcpStream};
 

@@ -139,7 +139,7 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
     let (client_id, requests) = if is_proxy { (PROXY_CLIENT_ID, PROXY_REQUESTS) } else { (CLIENT_ID, REQUESTS) };
     if !is_node() || state.metadata.load().brokers.values().all(|broker| broker.incarnation != incarnation) {
         return Err(CloseReason::because(
-            "only a node's console or HTTP proxy may send requests on behalf of another user",
+            "only a node's console or REST proxy may send requests on behalf of another user",
         ));
     }
     if !requests.contains(&key) {

@@ -51,7 +51,7 @@ pub fn add_listeners(layouts: &mut [NodeLayout]) {
 pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Result<Security, String> {
     let security = security_directory(directory);
     let properties = secure::prepare_local(&security, port)?;
-    // The file of an earlier version gives the schema registry and the HTTP proxy no key.
+    // The file of an earlier version gives the schema registry and the REST proxy no key.
     let keys = ["registry", "proxy"].map(|name| node::SSL_KEYSTORE_LOCATION.of_listener(name).to_string());
     let keystore = properties.with_file_name(NODE_KEYSTORE).display().to_string();
     for layout in layouts {

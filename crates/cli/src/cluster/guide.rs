@@ -18,7 +18,7 @@ pub struct NodeSummary {
     pub process_id: Option<u32>,
     /// Where clients reach its schema registry, if it has one.
     pub registry: Option<String>,
-    /// Where clients reach its HTTP proxy, if it has one.
+    /// Where clients reach its REST proxy, if it has one.
     pub proxy: Option<String>,
 }
 

@@ -14,7 +14,7 @@ pub struct NodeLocation {
     pub console: Option<SocketAddr>,
     /// Where clients reach its schema registry, if it has one.
     pub registry: Option<SocketAddr>,
-    /// Where clients reach its HTTP proxy, if it has one.
+    /// Where clients reach its REST proxy, if it has one.
     pub proxy: Option<SocketAddr>,
     /// The directory of its data and its log.
     pub directory: PathBuf,
@@ -50,7 +50,7 @@ impl NodeLayout {
         self.address_in(node::SCHEMA_REGISTRY_LISTENER)
     }
 
-    /// The address of its HTTP proxy, if it has one.
+    /// The address of its REST proxy, if it has one.
     pub fn proxy(&self) -> Option<&str> {
         self.address_in(node::HTTP_PROXY_LISTENER)
     }

@@ -1,4 +1,4 @@
-//! Bodies of requests to the HTTP proxy: the parts of one JSON value, and a stream of objects.
+//! Bodies of requests to the REST proxy: the parts of one JSON value, and a stream of objects.
 
 use raftsman_http::proxy_json::{ObjectSplitter, RawJson};
 

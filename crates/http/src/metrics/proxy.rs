@@ -1,4 +1,4 @@
-//! The HTTP proxy, on brokers that serve it.
+//! The REST proxy, on brokers that serve it.
 
 use super::page::Page;
 use super::table::{PROXY_CONSUMERS, PROXY_FAILED, PROXY_MEMORY, PROXY_READ, PROXY_REQUESTS, PROXY_WRITTEN};

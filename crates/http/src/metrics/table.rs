@@ -334,19 +334,19 @@ metrics! {
         REGISTRY_REQUESTS = Counter "raftsman_schema_registry_requests_total" ["status"]
             "Requests completed by this broker's schema registry. Status 409 indicates an incompatible schema.";
     }
-    "HTTP proxy" {
+    "REST proxy" {
         PROXY_REQUESTS = Counter "raftsman_http_proxy_requests_total" ["status"]
-            "Requests completed by this broker's HTTP proxy. Absent without `http.proxy.listener`.";
+            "Requests completed by this broker's REST proxy. Absent without `http.proxy.listener`.";
         PROXY_WRITTEN = Counter "raftsman_http_proxy_records_written_total" []
-            "Records produced through the HTTP proxy and acknowledged.";
+            "Records produced through the REST proxy and acknowledged.";
         PROXY_FAILED = Counter "raftsman_http_proxy_records_failed_total" ["error_code"]
-            "Records that the HTTP proxy failed to produce. The status of their request can still be 200.";
+            "Records that the REST proxy failed to produce. The status of their request can still be 200.";
         PROXY_READ = Counter "raftsman_http_proxy_records_read_total" []
-            "Records consumed through the HTTP proxy.";
+            "Records consumed through the REST proxy.";
         PROXY_CONSUMERS = Gauge "raftsman_http_proxy_consumers" []
-            "Consumer instances in the HTTP proxy, limited by `http.proxy.consumers.max`.";
+            "Consumer instances in the REST proxy, limited by `http.proxy.consumers.max`.";
         PROXY_MEMORY = Gauge "raftsman_http_proxy_buffered_bytes" []
-            "HTTP proxy memory used by bodies and unacknowledged records. When the `proxy_requests` budget is full, requests fail with status 429.";
+            "REST proxy memory used by bodies and unacknowledged records. When the `proxy_requests` budget is full, requests fail with status 429.";
     }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []

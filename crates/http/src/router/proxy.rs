@@ -1,4 +1,4 @@
-//! The routes of the HTTP proxy. They are matched here and not by axum, because its clients send
+//! The routes of the REST proxy. They are matched here and not by axum, because its clients send
 //! trailing and duplicate slashes.
 
 use std::sync::{Arc, LazyLock};
@@ -129,7 +129,7 @@ fn find(method: &str, path: &str) -> Result<(&'static Route, Parameters), Failur
         others.push(route.method);
     }
     Err(match others.is_empty() {
-        true => Failure::new(404, "the HTTP proxy has no such path"),
+        true => Failure::new(404, "the REST proxy has no such path"),
         false => Failure::new(405, format!("this path takes {}", others.join(", "))),
     })
 }

@@ -38,7 +38,7 @@ impl Instances {
         self.is_stopping.send_replace(true);
         if timeout(STOP_TIMEOUT, self.is_stopping.closed()).await.is_err() {
             tracing::warn!(
-                "{} consumer instances of the HTTP proxy did not reach their groups' coordinators in time: their \
+                "{} consumer instances of the REST proxy did not reach their groups' coordinators in time: their \
                  partitions move later, and their last records are read again",
                 self.is_stopping.receiver_count()
             );
@@ -103,7 +103,7 @@ impl Instance {
         all.insert(key.clone(), self.clone());
         proxy.metrics.update(|figures| figures.consumers += 1);
         tokio::spawn(boxed(async move {
-            let outcome = contain_future("a consumer of the HTTP proxy", self.run(&creator, &mut is_stopping)).await;
+            let outcome = contain_future("a consumer of the REST proxy", self.run(&creator, &mut is_stopping)).await;
             creator.proxy.instances.all.lock().remove(&key);
             creator.proxy.metrics.update(|figures| figures.consumers -= 1);
             self.ended.send_replace(Some(outcome.unwrap_or_else(|it| Err(Failure::new(500, it.to_string())))));

@@ -63,16 +63,16 @@ settings! {
         "Whether the schema registry requires Basic authentication or a client certificate. Defaults to true if a \
          listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol."
     HTTP_PROXY_LISTENER: String = "http.proxy.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port of the HTTP proxy, which serves Confluent's REST Proxy API. Disabled by default."
+        "host:port of the REST proxy, which serves Confluent's REST Proxy API. Disabled by default."
     HTTP_PROXY_LOGIN_ENABLE: bool = "http.proxy.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
-        "Whether the HTTP proxy requires Basic authentication or a client certificate. Defaults to true if a \
+        "Whether the REST proxy requires Basic authentication or a client certificate. Defaults to true if a \
          listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol."
     HTTP_PROXY_ADVERTISED_URL: String = "http.proxy.advertised.url", TEXT, none, AtStart, Live WhereSet;
-        "External URL of this broker's HTTP proxy, used in a consumer's base_uri. Derived from the request by default."
+        "External URL of this broker's REST proxy, used in a consumer's base_uri. Derived from the request by default."
     HTTP_PROXY_CONSUMERS_MAX: i32 = "http.proxy.consumers.max", int(0), "256", AtStart, Live WhereSet;
-        "Maximum consumer instances in this broker's HTTP proxy. One authenticated user may have half of them."
+        "Maximum consumer instances in this broker's REST proxy. One authenticated user may have half of them."
     HTTP_PROXY_CONSUMER_IDLE_MS: i32 = "http.proxy.consumer.idle.ms", int(1000), "300000", AtStart, Live WhereSet;
-        "Idle time after which the HTTP proxy deletes a consumer instance."
+        "Idle time after which the REST proxy deletes a consumer instance."
     CONTROLLED_SHUTDOWN_ENABLE: bool = "controlled.shutdown.enable", BOOLEAN, "true", AtStart, Live;
         "Transfers partition leadership to other brokers before shutdown."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;
