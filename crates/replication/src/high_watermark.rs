@@ -4,9 +4,9 @@ use raftsman_types::Offset;
 
 /// Returns how far the high watermark may rise, based on the offsets of the replicas that it waits for.
 ///
-/// `members` has the acknowledged offset of each replica that is in the maximal ISR or about to join it. An entry is
-/// `None` if the replica has not reported an offset in this leader epoch and under its current broker epoch. The result
-/// is then `None` too, because every replica that may be elected must have all records below the high watermark.
+/// `members` has the acknowledged offset of each replica that is in the maximal ISR or about to join the ISR. An entry
+/// is `None` if the replica has not reported an offset in this leader epoch and under its current broker epoch. Any
+/// such entry makes the result `None`, because every electable replica must have all records below the high watermark.
 pub fn candidate(members: impl IntoIterator<Item = Option<Offset>>) -> Option<Offset> {
     members.into_iter().try_fold(Offset::MAX, |least, offset| Some(least.min(offset?))).filter(|&o| o < Offset::MAX)
 }

@@ -11,12 +11,12 @@ pub struct Isr {
     pending: Option<PendingProposal>,
 }
 
-/// A change that was proposed and not decided yet, as far as the leader knows.
+/// An ISR change that the leader has proposed, and whose outcome it does not know yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PendingProposal {
     pub proposed: Vec<BrokerId>,
-    /// When to send the proposal again. `None` while a response is expected, or if only the metadata can show the
-    /// result.
+    /// When to send the proposal again. `None` while the leader waits for the controller's response, or for a metadata
+    /// update that shows the outcome.
     pub resend_at: Option<MonotonicTime>,
     /// When an AlterPartition request for this proposal last ended with an unknown outcome.
     pub unknown_at: Option<MonotonicTime>,
@@ -40,8 +40,8 @@ impl Isr {
         self.pending.as_ref()
     }
 
-    /// All replicas that are in the committed ISR or may be in the next one. The high watermark
-    /// depends on all of them, so it is right whether or not the change is committed (KIP-497).
+    /// Returns the maximal ISR: the union of the committed ISR and the proposed ISR. The high watermark waits for all
+    /// of these replicas, so it is correct whether or not the controller commits the proposal (KIP-497).
     pub fn maximal(&self) -> impl Iterator<Item = BrokerId> + '_ {
         let proposed = self.pending.iter().flat_map(|p| p.proposed.iter());
         self.committed.iter().chain(proposed.filter(|id| !self.committed.contains(id))).copied()

@@ -16,14 +16,13 @@
 //!
 //! # Rules for changes
 //!
-//! - If all of a follower's records are below the leader's log start offset, the logs cannot be
-//!   compared. The result is *out of range*, never *agree*. (Kafka keeps such records.)
-//! - Followers accept offset gaps under any `cleanup.policy`, because a log that was once compacted
-//!   keeps its gaps. Nothing is skipped, because each message of the stream names the offset that
-//!   it follows.
-//! - Two compacted logs may have different start offsets for a leader epoch. The leader has already
-//!   compared the logs for the first records of a subscription, so the follower checks only later
-//!   records against the preceding epoch.
+//! - If all of a follower's records are below the leader's log start offset, the logs cannot be compared.
+//!   `epochs::compare` must then return `OutOfRange`, never `Agree`. (Kafka keeps such records.)
+//! - Followers accept offset gaps under any `cleanup.policy`, because a log that was once compacted keeps its gaps. A
+//!   gap cannot hide lost records, because each data message carries its `previous_offset`.
+//! - After compaction, two replicas may have different start offsets for the same leader epoch. The follower therefore
+//!   skips its `previous_epoch` check for the first records of a subscription, for which the leader has already
+//!   compared the logs.
 //! - The ISR in the metadata may lag behind the leader's. The leader's view takes precedence, for
 //!   example in deciding which replicas are throttled.
 

@@ -1,8 +1,8 @@
-//! Steps of the state machines with their exact effects, in files that can be read and reviewed as
-//! diffs.
+//! Golden-file tests of the leader and follower state machines. Each file in `tests/transcripts` lists events and their
+//! exact effects.
 //!
 //! A line that starts with `>` is an event, and the lines below it are its effects.
-//! `UPDATE_TRANSCRIPTS=1` rewrites them.
+//! Run with `UPDATE_TRANSCRIPTS=1` to rewrite the files with the current effects.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -52,7 +52,7 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// `start..end/flushed`
+    /// Parses the argument `log=start..end/flushed`.
     fn log(&self) -> LogPosition {
         let (range, flushed) = self.text("log").split_once('/').expect("log=start..end/flushed");
         let (start, end) = range.split_once("..").expect("log=start..end/flushed");
@@ -60,14 +60,14 @@ impl<'a> Line<'a> {
         LogPosition { start: number(start), end: number(end), flushed: number(flushed) }
     }
 
-    /// `epoch:offset`, or `none`.
+    /// Parses the value of `key`, which is either `epoch:offset` or `none`.
     fn epoch_end(&self, key: &str) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.text(key).split_once(':')?;
         Some((LeaderEpoch(epoch.parse().expect("an epoch")), end.parse().expect("an offset")))
     }
 
-    /// `broker.stream.subscription`. The broker epoch is ten times the broker id unless
-    /// `broker_epoch=` sets it.
+    /// Parses a subscription key written as `broker.stream.subscription`. The broker epoch is ten times the broker id
+    /// unless `broker_epoch=` sets it.
     fn key(&self) -> SubscriptionKey {
         let parts: Vec<u32> = self.words[0].split('.').map(|part| part.parse().expect("a number")).collect();
         let [broker, stream, subscription] = parts[..] else { panic!("{} is no subscription", self.words[0]) };
@@ -79,8 +79,8 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// Broker epochs are ten times the broker id unless `epochs=` sets them. `fenced=` lists
-    /// brokers that are not eligible, and `spare=` demoted ones that the ISR does not need.
+    /// Parses a `LeadershipView`. Broker epochs are ten times the broker id unless `epochs=` sets them. `fenced=` lists
+    /// the brokers that may not be in the ISR, and `spare=` the demoted brokers that the ISR does not need.
     fn view(&self) -> LeadershipView {
         let fenced = if self.pairs.contains_key("fenced") { self.ids("fenced") } else { Vec::new() };
         let epoch_of = |id: BrokerId| {
@@ -191,7 +191,7 @@ impl Stage {
     }
 }
 
-/// What the driver reads from a leader between steps.
+/// Formats the values of the leader's getters, for a `state?` line.
 fn leader_state(leader: &Leader, now: MonotonicTime) -> String {
     let ids = |brokers: Vec<BrokerId>| brokers.iter().map(BrokerId::to_string).collect::<Vec<_>>().join(",");
     let (epoch, start, high_watermark) = (leader.leader_epoch(), leader.epoch_start_offset(), leader.high_watermark());
@@ -344,12 +344,12 @@ fn show_follower(effect: &FollowerEffect) -> String {
     }
 }
 
-/// The log start, unless it is 0.
+/// Formats the log start offset for an effect line. An offset of 0 is omitted.
 fn start(offset: i64) -> String {
     if offset == 0 { String::new() } else { format!(", starts at {offset}") }
 }
 
-/// The transcript with the current effects.
+/// Runs the events of a transcript, and returns the transcript with the effects that they actually produce.
 fn replay(text: &str) -> String {
     let mut stage = Stage::default();
     let mut out = String::new();

@@ -1,4 +1,4 @@
-//! Which replicas could have replaced a leader, and whether they still follow it.
+//! Detects whether a leader may have been replaced, by checking that all electable replicas still follow it.
 
 use std::time::Duration;
 
@@ -17,15 +17,14 @@ use super::{Leader, SubscriptionKey};
 pub enum FollowerConfirmation {
     /// No other replica can be elected.
     NotNeeded,
-    /// Every replica that could be elected responded to a probe that was sent at this time or later, and was still
-    /// following.
+    /// Every electable replica was still following when it responded to a probe sent at or after this time.
     Since(MonotonicTime),
     /// At least one replica that could be elected does not follow, or has not responded to a probe.
     Missing,
 }
 
 impl FollowerConfirmation {
-    /// Whether the confirmation is at most one session old.
+    /// Whether the confirmation is still valid, that is, at most `session_timeout` old.
     pub fn lasts(self, now: MonotonicTime, session_timeout: Duration) -> bool {
         match self {
             FollowerConfirmation::NotNeeded => true,
@@ -38,8 +37,8 @@ impl FollowerConfirmation {
 impl Leader {
     /// Returns whether, and as of when, all electable followers have confirmed that this broker still leads.
     ///
-    /// `unclean_default` applies if the metadata does not say whether unclean elections are allowed; pass true if it is
-    /// unknown. `probed` looks up a subscription's stream, and returns the send time of the last probe that the
+    /// `unclean_default` applies if the metadata does not say whether unclean elections are allowed. Pass true if the
+    /// controllers' setting is unknown. `probed` returns, for a subscription, the send time of the last probe that the
     /// follower responded to.
     pub fn confirmation(
         &self,
@@ -67,8 +66,7 @@ impl Leader {
         confirmation
     }
 
-    /// Whether a follower has reported a later leader epoch. This leader then waits for the new
-    /// metadata.
+    /// Whether a follower has reported a later leader epoch, which means that this leader has been replaced.
     pub fn is_superseded(&self) -> bool {
         self.is_superseded
     }
@@ -94,7 +92,7 @@ mod tests {
         SubscriptionKey { broker: BrokerId(broker), broker_epoch: BrokerEpoch(1), stream, subscription: 0 }
     }
 
-    /// Broker 1 as the leader of replicas 1 to 3, with this ISR and ELR.
+    /// Creates a `Leader` on broker 1 with replicas 1 to 3 and the given ISR and ELR.
     fn leader(isr: &[i32], elr: &[i32], unclean_election: Option<bool>) -> Leader {
         let replica = |broker| ReplicaView { broker, broker_epoch: BrokerEpoch(1), eligible: true, is_spare: false };
         let view = LeadershipView {

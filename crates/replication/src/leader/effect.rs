@@ -13,14 +13,14 @@ pub struct IsrProposal {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// If set, the proposal does not change the ISR, but asks for a leader epoch above this one, which is the last
-    /// epoch in the sender's log.
+    /// The last leader epoch in the sender's log. If this is set, the proposal does not change the ISR, but asks the
+    /// controller to raise the partition's leader epoch above this value.
     pub log_epoch: Option<LeaderEpoch>,
 }
 
 impl IsrProposal {
-    /// Asks to raise `leader_epoch` above `log_epoch`, the last one in a replica's log. The ISR is empty, so that a
-    /// controller of an earlier release rejects the request.
+    /// Creates a proposal that raises the partition's `leader_epoch` above `log_epoch`, the last epoch in a replica's
+    /// log. The proposed ISR is empty, so that a controller of an earlier release rejects the request.
     pub fn for_epoch_above(log_epoch: LeaderEpoch, leader_epoch: LeaderEpoch) -> IsrProposal {
         IsrProposal {
             leader_epoch,
@@ -32,15 +32,15 @@ impl IsrProposal {
     }
 }
 
-/// What the driver of a leader has to do, in this order.
+/// An action that the caller of [`Leader::step`](super::Leader::step) must perform. Effects are performed in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LeaderEffect {
-    /// Send records from this offset on for the subscription.
+    /// Accept the subscription, and send the follower the records starting at offset `from`.
     Accept { key: SubscriptionKey, from: Offset },
     /// Tell the follower that its log diverges. The subscription is over.
     Diverge {
         key: SubscriptionKey,
-        /// The last epoch that both logs may have.
+        /// The latest leader epoch that the leader's and the follower's log may have in common.
         epoch: LeaderEpoch,
         /// The end offset of that epoch in the leader's log.
         end_offset: Offset,
@@ -49,7 +49,7 @@ pub enum LeaderEffect {
     Reject {
         key: SubscriptionKey,
         error: ErrorCode,
-        /// The leader's log start, for a follower that has to start there.
+        /// The leader's log start offset. A follower that is out of range restarts its log at this offset.
         log_start_offset: Offset,
     },
     /// Stop sending for this subscription. The follower needs no notice, because it has ended or replaced the
@@ -60,8 +60,7 @@ pub enum LeaderEffect {
     /// The log start offset of every live replica is durably at or above `to`: complete the DeleteRecords requests
     /// that wait for it.
     LowWatermarkMoved { to: Offset },
-    /// The committed ISR has become smaller than required: fail the requests that wait for a
-    /// commit.
+    /// The committed ISR has shrunk below `min.insync.replicas`: fail the requests that wait for the high watermark.
     TooFewInSync,
     /// Send this proposal to the controller. Report the response, or the lack of one, with
     /// [`IsrResponse`](super::LeaderEvent::IsrResponse).

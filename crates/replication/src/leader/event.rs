@@ -15,7 +15,7 @@ pub struct SubscriptionKey {
     pub subscription: u32,
 }
 
-/// A replica in the metadata.
+/// What the cluster metadata says about one replica and its broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReplicaView {
     pub broker: BrokerId,
@@ -38,8 +38,8 @@ pub struct LeadershipView {
     pub isr: Vec<BrokerId>,
     /// Replicas outside the ISR that may be elected without data loss (KIP-966).
     pub elr: Vec<BrokerId>,
-    /// Whether any replica may be elected (`unclean.leader.election.enable`). `None` if the
-    /// metadata does not say, so that the controllers' own settings decide.
+    /// The value of `unclean.leader.election.enable` in the metadata. If it is `None`, the value in the active
+    /// controller's server.properties applies.
     pub unclean_election: Option<bool>,
     /// `min.insync.replicas`, limited by the number of replicas.
     pub min_insync_replicas: usize,
@@ -60,7 +60,7 @@ pub struct SubscribeRequest {
     pub last_epoch: LeaderEpoch,
     /// All records below this offset are on the follower's disk.
     pub flushed_offset: Offset,
-    /// The log start that would survive a crash.
+    /// The follower's durable log start offset, which it would recover after a crash.
     pub log_start_offset: Offset,
 }
 
@@ -72,9 +72,9 @@ pub struct SubscribeRequest {
 /// that this follower lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IsrResponse {
-    /// The change is made, and the metadata will show it.
+    /// The controller has committed the ISR change. A metadata update will deliver the new ISR.
     Committed,
-    /// The change has no effect and never will, for this reason.
+    /// The controller rejected the request with this error, so the request will never take effect.
     Rejected(ErrorCode),
     /// The request reached no active controller.
     NotTaken,
@@ -98,25 +98,24 @@ pub enum LeaderEvent {
     Subscribed {
         request: SubscribeRequest,
         log_start_offset: Offset,
-        /// The largest epoch in the leader's log that is not later than the follower's last one,
-        /// and its end offset.
+        /// The largest epoch in the leader's log that is at most `request.last_epoch`, and that epoch's end offset.
         epoch_end: Option<(LeaderEpoch, Offset)>,
     },
     /// A follower reports which records it has.
     Acked {
-        /// Acks for any but the follower's current subscription are ignored.
+        /// The subscription that the ack belongs to. The ack is ignored unless this subscription is still current.
         key: SubscriptionKey,
         /// All records below this offset are written.
         written_offset: Offset,
         /// All records below this offset are on the follower's disk.
         flushed_offset: Offset,
-        /// The log start that would survive a crash.
+        /// The follower's durable log start offset, which it would recover after a crash.
         log_start_offset: Offset,
     },
     /// The log start offset has changed (DeleteRecords, retention), or has become durable.
     LogStartMoved {
         log_start_offset: Offset,
-        /// The log start that would be restored after a crash.
+        /// The leader's durable log start offset, which it would recover after a crash.
         durable_log_start_offset: Offset,
     },
     /// A follower ended a subscription.
@@ -126,7 +125,7 @@ pub enum LeaderEvent {
     /// The stream of a subscription broke.
     StreamBroken {
         key: SubscriptionKey,
-        /// The send time of the last probe that got a response on the stream.
+        /// The send time of the last liveness probe that the follower responded to on this stream.
         probed: Option<MonotonicTime>,
     },
     /// A follower ended a subscription because its disk is full.
@@ -135,7 +134,7 @@ pub enum LeaderEvent {
     },
     /// The metadata changed within the same leader epoch.
     ViewChanged(LeadershipView),
-    /// The controller responded to the proposal that was based on this partition epoch, or no response will come.
+    /// The outcome of the AlterPartition request for the proposal that was based on `partition_epoch`.
     IsrResponse {
         partition_epoch: PartitionEpoch,
         response: IsrResponse,

@@ -57,21 +57,21 @@ pub struct Leader {
     settings: LeaderSettings,
     me: BrokerId,
     leader_epoch: LeaderEpoch,
-    /// The log end when this epoch began. Earlier leaders wrote everything below.
+    /// The log end offset when this leader epoch began. All records below it are from earlier epochs.
     epoch_start: Offset,
     log: LogPosition,
     high_watermark: Offset,
-    /// The start of this broker's log that would survive a crash.
+    /// This broker's durable log start offset, which it would recover after a crash.
     durable_start: Offset,
     low_watermark: Offset,
     isr: Isr,
     /// Replicas outside the ISR that may be elected without data loss (KIP-966).
     elr: Vec<BrokerId>,
-    /// Whether any replica may be elected; `None` if the controllers' own settings decide.
+    /// `unclean.leader.election.enable` in the metadata. `None` if the controller's server.properties decides.
     unclean_election: Option<bool>,
     /// A follower has reported a later leader epoch, so this leader was replaced.
     is_superseded: bool,
-    /// All replicas in the metadata's order, including this broker, whose own progress is in `log`.
+    /// The progress of all replicas, in assignment order. This broker is listed too, but its offsets are in `log`.
     replicas: Vec<ReplicaProgress>,
     min_insync_replicas: usize,
     durability: Durability,
@@ -85,8 +85,8 @@ impl Leader {
     /// Starts to lead. The caller must already have recorded in the log that the new leader epoch starts at the log end
     /// offset.
     ///
-    /// `high_watermark` is this replica's last known high watermark. It never falls, because consumers may
-    /// have read up to it. The previous leader's high watermark may have been higher.
+    /// `high_watermark` is this replica's last known high watermark, which may be lower than the previous leader's. The
+    /// new leader never goes below this value, because consumers may have read up to it.
     ///
     /// # Panics
     /// Panics if this broker is not in the view's ISR, or the ISR has a broker without a replica.
@@ -148,9 +148,8 @@ impl Leader {
         self.high_watermark >= self.epoch_start
     }
 
-    /// Returns the offset below which no live replica has records (KIP-107): the lowest log start of all
-    /// replicas that the metadata shows as alive, in sync or not. -1 while one of them has not reported its
-    /// log start.
+    /// Returns the low watermark (KIP-107): the lowest log start offset of all replicas on live brokers, in sync or
+    /// not. Returns -1 until all of these replicas have reported their log start offset.
     pub fn low_watermark(&self) -> Offset {
         self.low_watermark
     }
@@ -164,7 +163,7 @@ impl Leader {
             .fold(self.high_watermark, Offset::min)
     }
 
-    /// Whether a follower got all its records from this leader, and has been a replica ever since.
+    /// Whether `follower` got all its records from this leader: it subscribed with an empty log and is still a replica.
     pub fn is_sole_source_of(&self, follower: BrokerId) -> bool {
         self.replicas.iter().any(|replica| replica.broker == follower && replica.began_empty)
     }
@@ -205,7 +204,7 @@ impl Leader {
             }
             LeaderEvent::Unsubscribed { key } => self.end_subscription(now, key, |_| None, effects),
             LeaderEvent::StreamBroken { key, probed } => {
-                // Keep the last probe response valid, because the follower may reconnect in a moment.
+                // Keep the time of the last acknowledged probe, because the follower may reconnect in a moment.
                 self.end_subscription(now, key, |before| probed.max(before), effects);
             }
             LeaderEvent::FollowerDiskFull { key } => self.on_follower_disk_full(now, key, effects),
@@ -219,7 +218,7 @@ impl Leader {
         self.check_invariants();
     }
 
-    /// Returns the low watermark of the other replicas; `Offset::MAX` if none of them is alive.
+    /// Returns the lowest log start offset of the live followers, or `Offset::MAX` if no follower is alive.
     pub fn followers_low_watermark(&self) -> Offset {
         let alive = self.replicas.iter().filter(|replica| replica.broker != self.me && replica.eligible);
         alive.map(|replica| replica.log_start().unwrap_or(UNKNOWN_START)).fold(Offset::MAX, Offset::min)
@@ -262,7 +261,7 @@ impl Leader {
             self.is_superseded |= error == ErrorCode::UnknownLeaderEpoch;
             return effects.push(LeaderEffect::Reject { key, error, log_start_offset });
         }
-        // The follower's earlier subscription is over, even if this one is rejected.
+        // A new subscription ends the follower's previous subscription, even if the log comparison below fails.
         if let Some(old) = self.replica_mut(key.broker).and_then(|replica| replica.key.take()) {
             effects.push(LeaderEffect::Forget { key: old });
         }
@@ -293,7 +292,7 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Checks the leader epoch first, then the broker epoch.
+    /// Validates a subscription request. The leader epoch is checked before the broker epoch.
     fn check_subscriber(&self, request: &SubscribeRequest) -> Result<(), ErrorCode> {
         if request.leader_epoch < self.leader_epoch {
             return Err(ErrorCode::FencedLeaderEpoch);
@@ -340,9 +339,9 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// Ends a subscription. The follower's acked offsets stay valid, because its log has these records. The follower
-    /// leaves the ISR later, when it lags or the controller fences it. `probed` maps the replica's old `probed_before`
-    /// to its new value.
+    /// Ends a subscription. The follower's acked offsets stay valid, because its log still has those records. The
+    /// follower stays in the ISR until it lags or is fenced. `probed` computes the new value of
+    /// `ReplicaProgress::probed_before` from the old value.
     fn end_subscription(
         &mut self,
         now: MonotonicTime,
@@ -353,7 +352,7 @@ impl Leader {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         replica.key = None;
         replica.probed_before = probed(replica.probed_before);
-        // A follower that was about to join the ISR no longer holds back the high watermark.
+        // If the follower was about to join the ISR, the high watermark now stops waiting for it.
         self.advance_high_watermark(now, effects);
     }
 
@@ -411,7 +410,7 @@ impl Leader {
         self.replicas.iter_mut().find(|r| r.broker == broker)
     }
 
-    /// The in-sync followers that have the records from this offset on.
+    /// Returns the in-sync followers whose logs start at or below `offset` and end at or above it.
     pub fn followers_with(&self, offset: Offset) -> impl Iterator<Item = BrokerId> + '_ {
         let in_sync = self.replicas.iter().filter(|r| r.broker != self.me && self.isr.committed().contains(&r.broker));
         let with_offset = in_sync.filter(move |replica| {
@@ -421,7 +420,7 @@ impl Leader {
         with_offset.map(|replica| replica.broker)
     }
 
-    /// Whether the high watermark, and therefore acks=all requests, wait for the replica on this broker.
+    /// Whether the high watermark, and therefore acks=all requests, wait for the replica on `broker`.
     pub fn waits_for(&self, broker: BrokerId, now: MonotonicTime) -> bool {
         self.replicas.iter().any(|replica| replica.broker == broker && self.holds_high_watermark(replica, now))
     }

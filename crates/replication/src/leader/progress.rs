@@ -15,10 +15,10 @@ pub(super) struct ReplicaProgress {
     pub eligible: bool,
     /// See [`ReplicaView::is_spare`](super::ReplicaView::is_spare).
     pub is_spare: bool,
-    /// The current subscription. Only its acks count.
+    /// The follower's current subscription. Acks for other subscriptions are ignored.
     pub key: Option<SubscriptionKey>,
-    /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
-    /// end the newer subscription.
+    /// The newest subscription so far, even if it has ended. It is used to reject a delayed request from an earlier
+    /// stream, which would otherwise replace a newer subscription.
     pub newest: Option<SubscriptionKey>,
     /// The send time of the last probe that the replica responded to on an earlier, now broken stream.
     pub probed_before: Option<MonotonicTime>,
@@ -29,7 +29,7 @@ pub(super) struct ReplicaProgress {
     mark: Option<LogEndMark>,
     /// How long the replica took to reach the previous `LogEndMark`.
     last_span: Option<Duration>,
-    /// Until when the high watermark waits for this replica, which is about to join the ISR.
+    /// The deadline until which the replica counts as about to join the ISR, and the high watermark waits for it.
     joins_until: Option<MonotonicTime>,
     /// Whether the replica's disk was full when it last reported.
     pub disk_full: bool,
@@ -46,11 +46,11 @@ const NEAR: Duration = Duration::from_millis(250);
 /// [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have to wait
 /// for the next flush.
 const NEAR_ACKS: u32 = 3;
-/// The high watermark never waits for a joining follower that lags by more than this time, because all acks would take
-/// that long once the follower is in sync.
+/// The high watermark never waits for a joining follower that lags by more than this time. With such a follower in the
+/// ISR, every acks=all request would take at least as long.
 const MAX_NEAR: Duration = Duration::from_secs(5);
-/// The high watermark waits for a joining follower twice as long as the follower took to reach its last
-/// `LogEndMark`, plus this margin. That should be enough for the records that arrived meanwhile.
+/// The high watermark waits for a joining follower for this margin plus twice the time that the follower took to reach
+/// its last `LogEndMark`. The wait should suffice to replicate the records appended since that mark.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
 /// A sample of the leader's log end offset, taken at `at`, that measures a follower's lag. Once the follower reaches
@@ -97,8 +97,8 @@ impl ReplicaProgress {
         self.eligible && !self.is_spare && self.key.is_some()
     }
 
-    /// Treats a new member of the ISR as caught up, so that it has a full
-    /// `replica.lag.time.max.ms`.
+    /// Treats a new ISR member as caught up at `now`, so that it gets the full `replica.lag.time.max.ms` before it can
+    /// be removed for lagging.
     pub fn set_caught_up(&mut self, now: MonotonicTime) {
         self.last_caught_up = Some(now);
     }
@@ -117,8 +117,7 @@ impl ReplicaProgress {
         self.joins_until = None;
     }
 
-    /// Records an ack. Within a subscription the offsets only rise, so a lower one is late and
-    /// ignored.
+    /// Records an ack. Within a subscription the written and flushed offsets only rise, so lower values are ignored.
     pub fn on_ack(&mut self, written: Offset, flushed: Offset, log_start: Offset) {
         if let Some(acked) = &mut self.acked {
             // The log start offset may fall: if the follower restarts its log in the middle of a batch, it still
@@ -153,15 +152,15 @@ impl ReplicaProgress {
         self.key.and_then(probed).max(self.probed_before)
     }
 
-    /// The replica's log start offset, if the replica has reported that under its current broker epoch.
+    /// Returns the replica's log start offset, or `None` if it has not reported one under its current broker epoch.
     pub fn log_start(&self) -> Option<Offset> {
         self.acked.filter(|a| a.broker_epoch == self.broker_epoch).map(|acked| acked.log_start)
     }
 
     /// Records when the follower was last caught up, given the leader's current log end.
     ///
-    /// Call it before the log end changes and with each ack. A follower that is always slightly
-    /// behind is then not mistaken for one that has stopped.
+    /// Call this before every change of the log end offset and on every ack, so that a follower that is always slightly
+    /// behind is not mistaken for a stalled follower.
     pub fn observe(&mut self, durability: Durability, leader_end: Offset, now: MonotonicTime) {
         let Some(offset) = self.stored_offset(durability) else { return };
         if offset >= leader_end {
@@ -195,8 +194,8 @@ impl ReplicaProgress {
 
     /// Whether the follower will be in sync in a moment if the high watermark waits for it.
     ///
-    /// Kafka's high watermark waits for every follower that was caught up within `replica.lag.time.max.ms`. That is
-    /// avoided here, because it stalls acks=all requests while a quickly restarted broker catches up.
+    /// Kafka's high watermark waits for every follower that was caught up within `replica.lag.time.max.ms`. Raftsman
+    /// uses a shorter deadline, because Kafka's rule stalls acks=all requests while a restarted broker catches up.
     pub fn is_about_to_join(&self, now: MonotonicTime) -> bool {
         self.joins_until.is_some_and(|until| now <= until)
     }

@@ -13,7 +13,7 @@ pub enum FollowerTrouble {
 }
 
 impl Leader {
-    /// Proposes followers that may join the ISR, if no other proposal is under way.
+    /// Proposes to add caught-up followers to the ISR, unless another proposal is pending.
     pub(super) fn propose(&mut self, now: MonotonicTime, effects: &mut Vec<LeaderEffect>) {
         if self.isr.pending().is_some() {
             return;
@@ -48,9 +48,8 @@ impl Leader {
         }
     }
 
-    /// A follower may join when it has everything that is or may be committed: all records below
-    /// the high watermark, and all records of earlier leaders, which may have committed them
-    /// without this leader's knowledge.
+    /// Whether a follower may join the ISR. It must have all records below the high watermark. It must also have all
+    /// records of earlier leader epochs, which a previous leader may have committed without this leader knowing.
     fn may_join(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         replica.broker != self.me
             && !self.isr.maximal_contains(replica.broker)
@@ -61,8 +60,8 @@ impl Leader {
                 .is_some_and(|offset| offset >= self.high_watermark && offset >= self.epoch_start)
     }
 
-    /// Whether the leader has to act when time passes. It then needs a
-    /// [`Tick`](super::LeaderEvent::Tick) regularly. An idle partition needs none.
+    /// Whether the leader needs regular [`Tick`](super::LeaderEvent::Tick) events, for example to detect lag or to
+    /// resend a proposal. An idle partition needs no ticks.
     pub fn needs_tick(&self) -> bool {
         self.isr.pending().is_some()
             || self.recovering
@@ -128,15 +127,15 @@ impl Leader {
         effects: &mut Vec<LeaderEffect>,
     ) {
         if asked_on != self.isr.partition_epoch() {
-            // The metadata with the result has arrived before the response.
+            // The response is obsolete: a metadata update has already delivered a newer partition epoch.
             return;
         }
         let retry = now + self.settings.isr_retry;
         let lifetime = now + self.settings.isr_request_lifetime;
         match (response, self.isr.pending_mut()) {
             (_, None) => {}
-            // Both the leaving and the joining replicas stay in the maximal ISR until the metadata shows the change.
-            // Proposing it again is harmless, and helps if the metadata never does.
+            // The proposal stays pending, and the maximal ISR unchanged, until a metadata update shows the new ISR.
+            // Schedule a resend in case that update never arrives. A duplicate proposal is harmless.
             (IsrResponse::Committed, Some(pending)) => pending.resend_at = Some(lifetime),
             (IsrResponse::NotTaken, Some(pending)) => pending.resend_at = Some(retry),
             (IsrResponse::Unknown, Some(pending)) => {
@@ -156,9 +155,8 @@ impl Leader {
         match error {
             ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest | ErrorCode::OperationNotAttempted => {
                 if pending.unknown_at.is_some_and(|at| now.since(at) < lifetime) {
-                    // Only the latest attempt was rejected. An earlier attempt without a response may still
-                    // arrive and take effect, so the proposed replicas stay in the maximal ISR until that is
-                    // impossible.
+                    // Only the latest attempt was rejected. An earlier attempt that got no response may still take
+                    // effect, so keep the proposal pending until `isr_request_lifetime` has passed.
                     pending.resend_at = Some(now + self.settings.isr_retry);
                     return;
                 }
@@ -174,8 +172,8 @@ impl Leader {
                     }
                 }
             }
-            // The partition has changed, or this broker no longer leads it. Only the metadata can show how, and the
-            // proposed replicas stay in the maximal ISR until it does.
+            // The partition has changed, or this broker no longer leads it. Keep the proposal pending, without
+            // resending it, until a metadata update shows the partition's new state.
             ErrorCode::FencedLeaderEpoch
             | ErrorCode::InvalidUpdateVersion
             | ErrorCode::NewLeaderElected
