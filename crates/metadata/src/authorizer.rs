@@ -19,8 +19,8 @@ pub struct AuthorizerSettings {
     /// The user names with which this node authenticates to other nodes. No ACL can deny these users the permissions
     /// that inter-node requests need.
     pub own_users: BTreeSet<Arc<str>>,
-    /// Whether inter-node connections are unauthenticated (`User:ANONYMOUS`). That principal is then granted
-    /// ClusterAction until the metadata is loaded. After that, the ACLs decide.
+    /// Whether nodes connect to each other unauthenticated, as `User:ANONYMOUS`. If so, that principal is granted
+    /// ClusterAction until the metadata is loaded. Afterwards the ACLs apply to it.
     pub has_anonymous_nodes: bool,
     /// `allow.everyone.if.no.acl.found`.
     pub allows_if_no_acl: bool,
@@ -28,7 +28,7 @@ pub struct AuthorizerSettings {
     pub only_logs: bool,
 }
 
-/// A node's authorizer. It has no default, so that no part of a node can be left unsecured by mistake.
+/// A node's authorizer. It does not implement `Default`, so that no component can skip authorization by mistake.
 #[derive(Clone)]
 pub struct Authorizer(Option<Arc<Standard>>);
 
@@ -126,7 +126,7 @@ impl Authorizer {
         standard.reject(caller, operation, resource_type, None, cause)
     }
 
-    /// The bit field of what the caller may do to the resource (KIP-430).
+    /// Returns the authorized-operations bit field for this caller and resource (KIP-430).
     pub fn authorized_operations(&self, image: &MetadataImage, caller: &Caller, resource: Resource<'_>) -> i32 {
         let allowed = resource.operations().iter().filter(|it| self.permits(image, caller, **it, resource));
         allowed.fold(0, |bits, operation| bits | 1 << operation.code())
@@ -267,8 +267,8 @@ impl PartialEq for Authorizer {
 }
 
 impl MetadataImage {
-    /// For tests: replaces the ACLs by ones that allow everybody everything, except these permissions of one
-    /// user. The image also gets a cluster id, without which no ACL applies.
+    /// For tests: replaces the ACLs so that everybody may do everything, except that `user` is denied `permissions`.
+    /// Also sets a cluster id, because ACLs are not evaluated in an image that has no cluster id.
     pub fn allow_all_but(&mut self, user: &str, permissions: &[(Operation, Resource<'_>)]) {
         let everything = Acl::allow(WILDCARD, Operation::All, Resource::Topic(WILDCARD));
         let allowed = ResourceType::VALUES.iter().map(|&resource_type| Acl { resource_type, ..everything.clone() });

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The dynamic settings of one resource, by Kafka's key.
+/// The dynamic settings of one resource, as a map from setting name to value.
 pub type Settings = BTreeMap<Arc<str>, Arc<str>>;
 
 /// The kinds of resources with dynamic settings (Kafka's ConfigResource types).
@@ -31,7 +31,7 @@ impl ConfigResourceType {
         })
     }
 
-    /// The number in requests and in the metadata log.
+    /// Returns the code that identifies this resource type in requests and in the metadata log.
     pub fn code(self) -> i8 {
         self as i8
     }

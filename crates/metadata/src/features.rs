@@ -8,16 +8,15 @@ use raftsman_types::BrokerId;
 pub use crate::image::FeatureRange;
 use crate::{BrokerRegistration, MetadataImage};
 
-/// The name of Kafka's metadata version feature. Its level tells tools which Kafka release the cluster corresponds
-/// to.
+/// The name of Kafka's metadata version feature. Its level tells tools which Kafka release the cluster emulates.
 pub const METADATA_VERSION: &str = "metadata.version";
 
 /// The feature whose level decides which metadata records may be written (`record_level.rs`). It is
 /// separate from `metadata.version`, whose levels Kafka defines and its tools print by name.
 pub const RAFTSMAN_METADATA_VERSION: &str = "raftsman.metadata.version";
 
-/// In Kafka, level 1 of this feature enables dynamic quorums (KIP-853). Raftsman's voters can always change, but the
-/// feature exists because Kafka's tool finalizes it with `--release-version`.
+/// In Kafka, level 1 of this feature enables dynamic quorums (KIP-853). Raftsman's quorum is dynamic at any level. The
+/// feature exists only because `kafka-features upgrade --release-version` finalizes it.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
 /// The feature flag for eligible leader replicas (ELR, KIP-966).
@@ -30,9 +29,9 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// Level 1 of this feature enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 
-/// Level 1 of this feature enables share groups (KIP-932) and, unlike in Kafka, dead-letter topics (KIP-1191). Kafka
-/// requires level 2 for dead-letter topics. New clusters cannot start at level 2, because `--release-version 4.3` would
-/// then be rejected as a downgrade.
+/// Level 1 of this feature enables share groups (KIP-932) and dead-letter topics (KIP-1191). Kafka requires level 2 for
+/// dead-letter topics, but new clusters stay at level 1: otherwise `kafka-features upgrade --release-version 4.3`,
+/// which sets level 1, would be rejected as a downgrade.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// Level 1 of this feature enables streams groups (KIP-1071).
@@ -68,7 +67,7 @@ pub fn supported() -> Vec<FeatureRange> {
     SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect()
 }
 
-/// The levels of a feature that a node supports. Only level 0 if it does not know the feature.
+/// Returns the levels of `feature` that a node supports, or `0..=0` if `supported` does not list the feature.
 pub fn levels(supported: &[(impl AsRef<str>, i16, i16)], feature: &str) -> RangeInclusive<i16> {
     let found = supported.iter().find(|(name, _, _)| name.as_ref() == feature);
     found.map_or(0..=0, |(_, low, high)| *low..=*high)

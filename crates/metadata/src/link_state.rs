@@ -5,14 +5,14 @@ use crate::numbered::numbered;
 numbered! {
     /// The state of a mirror topic, or of a whole link. The numbers are stored in the metadata log.
     ///
-    /// A topic becomes writable in three steps, so that every leader has stopped copying before the log ends are
-    /// recorded. Tools show the first two steps under the same name.
+    /// A topic becomes writable in three steps, so that every leader has stopped copying before the log end offsets are
+    /// recorded. Tools show the first two steps under one name: `promoting` or `failing-over`.
     ///
     /// - Promotion: `Promoting` (catch up), `Sealing` (stop, and copy the group offsets), `Promoted`.
     /// - Failover: `FailingOver` (stop), `Aborting` (abort open transactions), `FailedOver`.
     ///
-    /// `Adopting` checks that an existing topic ends where it was promoted in the source cluster.
-    /// `Recopying` aborts open transactions, and then an empty topic replaces the copy.
+    /// In `Adopting`, the link checks that an existing local topic ends at the offsets at which the source topic was
+    /// promoted. In `Recopying`, open transactions are aborted, and then an empty topic replaces the mirror topic.
     ///
     /// A rewind has two steps: `Stopping` (reject writes, and record the log ends) and `Truncating`
     /// (quarantine the records that the source does not have, and lower the group offsets).
@@ -61,7 +61,7 @@ numbered! {
 }
 
 numbered! {
-    /// The kinds of notes in which a link reports what it does not copy, or what it waits for.
+    /// The kind of a note in a link's status. A note reports something that the link does not copy or is waiting for.
     NoteKind {
         NameTaken = 1 "name-taken",
         Permission = 2 "permission",
@@ -92,13 +92,13 @@ numbered! {
 }
 
 impl NoteKind {
-    /// Whether the subject of such a note is a group ID.
+    /// Whether a note of this kind names a group ID as its subject.
     pub fn is_about_group(self) -> bool {
         matches!(self, Self::Group | Self::ActiveGroup | Self::ExcludedGroup | Self::MovedGroup | Self::GroupAhead)
             || matches!(self, Self::Redelivery | Self::RewindingGroup)
     }
 
-    /// Whether the subject of such a note is a topic name. An empty subject means the whole link.
+    /// Whether a note of this kind names a topic as its subject. An empty subject means the whole link.
     pub fn is_about_topic(self) -> bool {
         !self.is_about_group() && !matches!(self, Self::Unreachable | Self::Acl | Self::Quota)
     }

@@ -1,4 +1,4 @@
-//! What brokers report about their logs, so that an election without an in-sync replica can compare them.
+//! Brokers' reports of their logs. The controller compares them to elect a leader when no replica is in sync.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub struct LogSummary {
     pub end: Offset,
     /// The replica knows that all records below this offset were committed.
     pub high_watermark: Offset,
-    /// The last leader epochs that have records, with their end offsets. The latest comes first.
+    /// The most recent leader epochs that have records in the log, with their end offsets, newest first.
     pub epochs: Vec<(LeaderEpoch, Offset)>,
 }
 
@@ -45,9 +45,9 @@ impl LogSummary {
 
     /// Whether this log has committed records that `other` lacks.
     ///
-    /// This log's high watermark must be above the end of `other`. This log must also have the greater position,
-    /// because otherwise an unclean election has discarded its extra records. If all of this log's records are deleted,
-    /// it has no epochs, and only the high watermark is compared.
+    /// This log's high watermark must be above the end of `other`. This log must also have the greater
+    /// [`position`](Self::position), because otherwise an unclean election has discarded its extra records. A log whose
+    /// records are all deleted has no epochs, so only its high watermark is compared.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
         self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }

@@ -1,9 +1,11 @@
-//! Regular expressions in the syntax of RE2, which Kafka takes for subscriptions (KIP-848) and for
-//! lists of transactions (KIP-1152).
+//! Regular expressions in RE2 syntax, which Kafka uses for topic subscriptions (KIP-848) and for the filter of
+//! ListTransactions (KIP-1152).
 //!
-//! The crate `regex` has a similar syntax, but reads `[`, `&&`, `--` and `~~` in a class, `\<`, a
-//! lone `{` and octal escapes differently, and its `\d`, `\s`, `\w` and `\b` are not limited to
-//! ASCII. Therefore an expression is translated, piece by piece.
+//! Patterns are translated to the syntax of the `regex` crate, which differs from RE2 in these points:
+//!
+//! - the meaning of `[`, `&&`, `--` and `~~` inside a character class
+//! - the meaning of `\<`, a lone `{` and octal escapes
+//! - `\d`, `\s`, `\w` and `\b` are not limited to ASCII
 
 use regex::Regex;
 
@@ -41,7 +43,7 @@ impl NamePattern {
     fn compile(translator: Translator<'_>) -> Result<NamePattern, String> {
         let whole = format!(r"\A(?:{})\z", translator.expression()?);
         Regex::new(&whole).map(NamePattern).map_err(|error| match error {
-            // The error shows the expression in several lines; the last one has the reason.
+            // A syntax error has several lines, which quote the expression. Only the last line has the reason.
             regex::Error::Syntax(text) => {
                 text.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned()
             }
@@ -235,7 +237,7 @@ impl<'a> Translator<'a> {
         }
         let items = match name {
             "Any" => r"\x{0}-\x{10ffff}".to_owned(),
-            // Names are UTF-8, which has no surrogates.
+            // `Cs` is the category of surrogates, which cannot occur in a UTF-8 name.
             "Cs" => NOTHING.to_owned(),
             _ if name.len() <= 2 && name != "Yi" => format!(r"\p{{gc={name}}}"),
             _ => format!(r"\p{{sc={name}}}"),
@@ -349,8 +351,8 @@ mod tests {
         }
     }
 
-    /// This test reads Cargo.toml instead of compiling patterns. proptest enables all Unicode tables of `regex-syntax`
-    /// in test builds, so a table that release builds lack would go unnoticed.
+    /// Checks that Cargo.toml enables the Unicode tables of `regex-syntax`. Compiling patterns would not detect a table
+    /// that release builds lack, because proptest enables all tables in test builds.
     #[test]
     fn the_release_has_the_unicode_tables() {
         let line = include_str!("../../../Cargo.toml").lines().find(|line| line.starts_with("regex-syntax"));

@@ -15,7 +15,8 @@ macro_rules! numbered {
                 self as i8
             }
 
-            /// Returns the variant with this code, or `None` if the code is unknown or is only valid in filters.
+            /// Returns the variant with this code, if any. Codes that only ACL filters use, such as ANY, have no
+            /// variant.
             pub fn from_code(code: i8) -> Option<$type> {
                 $type::VALUES.iter().copied().find(|value| value.code() == code)
             }

@@ -1,11 +1,11 @@
-//! The quotas that operators set (KIP-546): to whom one applies, and what it limits. The crate
-//! `quota` measures clients against them.
+//! Client quotas (KIP-546): the entities that quotas apply to, and the rates that they limit. The `quota` crate
+//! enforces them.
 
 use core::net::IpAddr;
 use std::fmt;
 use std::sync::Arc;
 
-/// What a quota limits. Each is a number per second.
+/// The quantity that a quota limits. All limits are rates per second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QuotaKind {
     /// Bytes of Produce requests (KIP-13).
@@ -16,7 +16,7 @@ pub enum QuotaKind {
     RequestTime,
     /// Partitions that are created or deleted (KIP-599).
     Mutations,
-    /// New connections of an address (KIP-612).
+    /// New connections from one IP address (KIP-612).
     Connections,
 }
 
@@ -24,7 +24,7 @@ impl QuotaKind {
     pub const ALL: [QuotaKind; 5] =
         [QuotaKind::Produce, QuotaKind::Fetch, QuotaKind::RequestTime, QuotaKind::Mutations, QuotaKind::Connections];
 
-    /// The key in requests, tools and the metadata log.
+    /// Returns the name of this quota in requests, tools and the metadata log.
     pub fn key(self) -> &'static str {
         match self {
             QuotaKind::Produce => "producer_byte_rate",
@@ -99,7 +99,7 @@ impl QuotaEntity {
         }
     }
 
-    /// Reads an address, with or without brackets. All spellings of one address give the same value.
+    /// Parses an IP address, with or without brackets. An IPv4-mapped IPv6 address is converted to IPv4.
     pub fn parse_address(text: &str) -> Option<IpAddr> {
         let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
         bare.parse().ok().map(|address: IpAddr| address.to_canonical())

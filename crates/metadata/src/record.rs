@@ -10,12 +10,12 @@ use crate::{
     KafkaOrigin, Link, Mirror, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog, TokenDigest,
 };
 
-/// A change of the metadata. Records are stored in the metadata log, in the format of
-/// `proto/metadata.proto`. New ones may be added, but the meaning of an existing one never changes.
+/// A change of the metadata. Records are stored in the metadata log, in the format of `proto/metadata.proto`. New
+/// record types may be added, but the meaning of an existing type never changes.
 #[derive(Debug, Clone, PartialEq)]
 pub enum MetadataRecord {
-    /// A controller became active. Unlike all other records, this one applies even if the metadata has changed since it
-    /// was proposed. The resulting metadata version becomes the controller epoch.
+    /// A controller became active. Unlike all other records, `Activate` applies even if the metadata has changed since
+    /// it was proposed. The resulting `MetadataImage::version` becomes the controller epoch.
     Activate {
         controller: BrokerId,
         /// The controller epoch. It is set only in snapshots; in the log, the epoch is the version
@@ -181,7 +181,7 @@ pub enum MetadataRecord {
     AllocateProducerIds {
         broker: BrokerId,
         broker_epoch: BrokerEpoch,
-        /// The first id that is still free.
+        /// The first producer id after the allocated block.
         next_producer_id: i64,
     },
 }

@@ -6,7 +6,9 @@
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //! | 2 | remote logs, deleted topics |
 //! | 3 | cluster links, mirror topics |
-//! | 4 | demotions, exclusions, promotion IDs, start positions, rewinds, moved groups, and deleted, diverged and grown topics of links; generations of log directories |
+//! | 4 | demotions; generations of log directories |
+//! | 4 | for cluster links: exclusions, promotion IDs, start positions, rewinds, `Link::moved_offsets` |
+//! | 4 | for cluster links: `Link::grown_topics`, `Mirror::may_have_diverged`, `SetDeletedMirror` |
 //! | 4 | the time of an `Activate` record |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a

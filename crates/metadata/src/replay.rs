@@ -33,7 +33,7 @@ macro_rules! ensure {
 
 impl MetadataImage {
     /// Applies a metadata log entry and increments the image version. An entry that is based on another version is
-    /// stale and changes nothing. See [`MetadataEntry::base_version`] for the exception.
+    /// stale and changes nothing, unless its only record is `Activate` (see [`MetadataEntry::base_version`]).
     pub fn replay(&mut self, entry: &MetadataEntry) -> EntryOutcome {
         if !entry.applies_to(self.version) {
             return EntryOutcome::Stale;
@@ -129,8 +129,8 @@ impl MetadataImage {
         Ok(())
     }
 
-    /// Checks that the `raftsman.metadata.version` level that `record` needs is finalized, so that every node can read
-    /// the record.
+    /// Checks that every node can read `record`: the finalized `raftsman.metadata.version` must be at least the level
+    /// that introduced the record.
     ///
     /// # Errors
     /// The level is not finalized. The record must not be written.

@@ -5,7 +5,7 @@ use raftsman_types::{BrokerEpoch, BrokerId};
 use crate::{MetadataImage, MetadataRecord, ScramUsers};
 
 impl MetadataRecord {
-    /// The records that create these users.
+    /// Returns the `SetScramCredential` records that create these users.
     pub fn of_users(users: &ScramUsers) -> impl Iterator<Item = MetadataRecord> + '_ {
         users.iter().map(|((user, mechanism), credential)| MetadataRecord::SetScramCredential {
             user: user.clone(),
@@ -16,8 +16,7 @@ impl MetadataRecord {
 }
 
 impl MetadataImage {
-    /// The records from which [`MetadataImage::from_snapshot`] rebuilds this image, in a valid
-    /// order.
+    /// Returns the records from which [`MetadataImage::from_snapshot`] rebuilds this image, in replay order.
     pub fn to_records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         let cluster = self.cluster_id.iter().map(|id| MetadataRecord::FormCluster { cluster_id: id.clone() });
         let activate = |controller, epoch, time| MetadataRecord::Activate { controller, epoch: Some(epoch), time };

@@ -1,14 +1,14 @@
 //! Guards against deleting data by mistake. After detecting one of the [`SuspensionCause`]s, brokers suspend deletion
 //! until an operator confirms that it is safe.
 //!
-//! Suspensions are not in the metadata log, because a metadata log that cannot be trusted is one of their causes.
-//! Brokers store suspensions and exchange them through the active controller. Merging is commutative and a confirmation
-//! wins, so all nodes end up with the same set.
+//! Suspensions are not stored in the metadata log, because an untrustworthy metadata log is one of their causes.
+//! Brokers store suspensions locally and exchange them through the active controller. All nodes converge on the same
+//! set, because merging is commutative and a confirmed entry overrides an unconfirmed one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The maximum clock skew from the majority of nodes. A node with a larger skew stops deleting data.
+/// The maximum skew between a node's clock and the clocks of most other nodes. Beyond it, the node stops deleting data.
 pub const MAX_CLOCK_SKEW_MS: u64 = 300_000;
 
 /// The number of entries above which a merge evicts confirmed suspensions. Unconfirmed ones are never evicted.
@@ -27,7 +27,7 @@ pub enum SuspensionCause {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Suspension {
     pub cause: SuspensionCause,
-    /// What was observed, for the operator.
+    /// A description of the problem, for the operator.
     pub message: Arc<str>,
 }
 
@@ -68,7 +68,7 @@ impl Suspensions {
         self.unconfirmed().any(|suspension| suspension.cause == cause)
     }
 
-    /// Whether an operator has confirmed this ID.
+    /// Whether an operator has confirmed the suspension with this ID, which lifts it.
     pub fn is_confirmed(&self, id: u64) -> bool {
         self.0.get(&id).is_some_and(Option::is_none)
     }

@@ -1,4 +1,4 @@
-//! Where the records of a new topic come from, if it does not begin empty.
+//! The source of a new topic's initial records: a deleted topic or a backup.
 //!
 //! Tools reach the controller only through the Kafka protocol, so they pass the source in CreateTopics,
 //! as topic settings with the prefix `raftsman.source.`. Kafka and earlier releases reject these

@@ -44,7 +44,7 @@ impl Rules {
         all
     }
 
-    /// The rules that name this user, and those for every user.
+    /// Returns the rules for `user` and the rules for the wildcard user `*`.
     pub fn of<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a Rule> {
         [user, WILDCARD].into_iter().flat_map(|user| {
             let wanted = hash(Some(user));
@@ -61,7 +61,7 @@ impl Rules {
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct NameTree {
-    /// The bytes of the name between the parent and this node.
+    /// The part of the resource name that this node appends to its parent's name.
     label: Vec<u8>,
     /// The child nodes, each with the first byte of its label, sorted by that byte.
     children: Vec<(u8, Arc<NameTree>)>,

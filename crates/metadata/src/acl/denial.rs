@@ -8,7 +8,7 @@ use raftsman_types::Caller;
 use super::entry::{Acl, WILDCARD};
 use super::permissions::{Operation, ResourceType};
 
-/// The most characters of a name that a log line shows.
+/// The maximum length, in characters, of a principal or resource name in a log line.
 const MAX_SHOWN_CHARS: usize = 500;
 
 /// A permission that a caller has asked for and lacks.
@@ -26,7 +26,7 @@ pub struct Denial<'a> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DenialCause<'a> {
-    /// The node has no metadata yet, so only super users and its own principals have permissions.
+    /// The node has no metadata yet, so only super users and the node's own principals have permissions.
     NotLoaded,
     Denied(&'a Acl),
     NotAllowed,

@@ -70,7 +70,7 @@ impl Acl {
     }
 }
 
-/// The form in which Kafka's Java classes print an ACL.
+/// Formats the ACL as Kafka's Java classes do.
 impl fmt::Display for Acl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Acl { principal, resource_type, name, pattern_type, host, operation, permission } = self;

@@ -1,7 +1,7 @@
 //! The ACLs that the [`Authorizer`](crate::Authorizer) evaluates.
 //!
-//! Reading order: `permissions` (operations and resources), `entry` (one ACL), `set` (all ACLs of an
-//! image, indexed by `by_name`), `denial`.
+//! Reading order: `permissions` (operations and resources), `entry` (one ACL), `set` (all ACLs of an image), `by_name`
+//! (the index that `set` uses), `denial`.
 
 mod by_name;
 mod denial;

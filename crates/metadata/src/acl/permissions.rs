@@ -111,7 +111,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Kafka's error for a caller that lacks a permission on such a resource.
+    /// Returns the error code for a caller that lacks a permission on this resource.
     pub fn rejection(self) -> ErrorCode {
         match self {
             Resource::Cluster => ErrorCode::ClusterAuthorizationFailed,
@@ -148,7 +148,7 @@ impl ResourceType {
                 &[Create, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite]
             }
             ResourceType::Topic => &[Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs],
-            // Groups have settings of their own (KIP-848).
+            // Groups have `DescribeConfigs` and `AlterConfigs`, because they have dynamic settings (KIP-848).
             ResourceType::Group => &[Read, Delete, Describe, DescribeConfigs, AlterConfigs],
             ResourceType::TransactionalId => &[Write, Describe, TwoPhaseCommit],
             ResourceType::DelegationToken => &[Describe],
@@ -174,7 +174,7 @@ impl ResourceType {
         }
     }
 
-    /// The option of `kafka-acls` that names such a resource.
+    /// Returns the `kafka-acls` option that selects a resource of this type.
     pub fn option(self) -> &'static str {
         match self {
             ResourceType::Cluster => "--cluster",

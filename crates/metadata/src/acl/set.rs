@@ -21,7 +21,7 @@ struct Indexes {
     by_name: [NameTree; ResourceType::VALUES.len()],
 }
 
-/// What the ACLs say about one operation of one user.
+/// The result of evaluating the ACLs for one user, operation and resource.
 pub(crate) enum Verdict<'a> {
     Allowed,
     Denied(&'a Acl),

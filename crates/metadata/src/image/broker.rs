@@ -45,14 +45,14 @@ pub struct BrokerRegistration {
     pub rack: Option<Arc<str>>,
     /// The online log directories.
     pub directories: Vec<DirectoryId>,
-    /// The offline log directories: the broker used them in an earlier run, but cannot use them now. Their replicas may
-    /// be usable again after a restart.
+    /// The offline log directories: the broker used them before its last restart, but cannot use them now. Their
+    /// replicas may become usable after another restart.
     pub offline_directories: Vec<DirectoryId>,
     pub state: BrokerState,
     /// The supported features, with the lowest and highest level of each.
     pub features: Vec<(Arc<str>, i16, i16)>,
-    /// The boot id of the broker's kernel. If it is the same after an unclean restart of the
-    /// broker, the machine kept running, so no data in the page cache was lost.
+    /// The boot id of the broker's kernel. If it is unchanged after a broker crash, the machine did not reboot, so no
+    /// data in the page cache was lost.
     pub boot_id: Arc<str>,
     /// The broker's `log.durability`, for topics without a `durability` of their own.
     pub log_durability: Durability,
@@ -65,8 +65,8 @@ impl BrokerRegistration {
         self.listeners.iter().find(|l| &*l.name == name)
     }
 
-    /// Whether `directory` is one of the broker's online log directories. An unknown directory (the
-    /// zero id) is treated as online only if the broker has no offline directory.
+    /// Whether `directory` is one of the broker's online log directories. `DirectoryId::ZERO` (not assigned yet) counts
+    /// as online only if the broker has no offline directory.
     pub fn reaches(&self, directory: DirectoryId) -> bool {
         let is_anywhere = directory == DirectoryId::ZERO && self.offline_directories.is_empty();
         is_anywhere || self.directories.contains(&directory)

@@ -8,8 +8,8 @@ use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, Remot
 /// A deleted topic that can still be undeleted. Brokers keep the files of its replicas until it expires.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeletedTopic {
-    /// The topic's state when it was deleted. Brokers that have since lost their files are removed
-    /// from its [`holders`](PartitionImage::holders).
+    /// The topic's state when it was deleted. A broker that later loses its replica of a partition is removed from that
+    /// partition's [`holders`](PartitionImage::holders).
     pub topic: Arc<TopicImage>,
     pub settings: Arc<Settings>,
     pub remote_logs: OrdMap<i32, Arc<RemoteLog>>,
@@ -18,7 +18,7 @@ pub struct DeletedTopic {
 }
 
 impl DeletedTopic {
-    /// The partitions of which no broker has a complete replica any more.
+    /// Returns the partitions for which no broker has a complete replica left.
     pub fn lost_partitions(&self) -> impl Iterator<Item = i32> + '_ {
         self.topic.partitions.iter().filter(|(_, state)| state.holders().is_empty()).map(|(index, _)| *index)
     }

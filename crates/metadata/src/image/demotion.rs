@@ -16,7 +16,7 @@ pub enum SlowResource {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slowness {
     pub resource: SlowResource,
-    /// The broker's flush time or scheduling delay.
+    /// The broker's disk flush time or CPU scheduling delay, depending on `resource`.
     pub delay_ms: u32,
     /// The median delay of the other brokers.
     pub peer_delay_ms: u32,
@@ -44,7 +44,8 @@ pub struct Demotion {
     pub slowness: Slowness,
     /// How long the broker has to work normally before the demotion ends.
     pub quiet_period_ms: u32,
-    /// Whether the demoted broker is temporarily allowed in all its ISRs, because another broker is about to stop.
+    /// Whether the demoted broker may temporarily stay in its partitions' ISRs, because another broker is about to
+    /// stop.
     pub stays_in_sync: bool,
 }
 

@@ -7,14 +7,14 @@ use raftsman_types::{BrokerId, WallTime};
 use crate::MetadataImage;
 use crate::features::RAFTSMAN_METADATA_VERSION;
 
-/// The length of an image's history of controller activations. Older entries are dropped.
+/// The maximum length of `MetadataImage::activations`. The oldest entries are dropped first.
 const MAX_ACTIVATIONS: usize = 1000;
 
 /// An entry in the history of active controllers: which controller took over, and when.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Activation {
     pub controller: BrokerId,
-    /// The controller epoch, which is the metadata version that the activation created.
+    /// The controller epoch, which is the `MetadataImage::version` that the activation created.
     pub epoch: u64,
     /// The time of the activation, which distinguishes activations with the same epoch. It is `None` below
     /// `raftsman.metadata.version` 4.
@@ -32,11 +32,11 @@ pub struct MetadataPosition {
 /// Where a [`MetadataPosition`] is, relative to an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ancestry {
-    /// The position is in the image's history, as far as the image remembers that history.
+    /// The position is in the image's history, or is too old for the image to check.
     Contained,
-    /// The image has not reached that version. The histories agree so far.
+    /// The position's version is above the image's, and no divergence is detectable up to the image's version.
     Ahead,
-    /// The position is in a different history.
+    /// The position is not in the image's history: the two have different controller activations at the same version.
     Diverged,
 }
 

@@ -21,14 +21,15 @@ pub struct Link {
     pub owner_address: Option<IpAddr>,
     pub settings: LinkSettings,
     /// The source topics that received more records after the link stopped copying them. The value is the number of
-    /// offsets that the mirror topic lacked when the link detected the new records. A change of this field does not
-    /// raise the epoch.
+    /// offsets that the mirror topic lacked when the link detected the new records. Changing this field does not
+    /// increment `epoch`.
     pub grown_topics: BTreeMap<String, i64>,
-    /// The group offsets that differ from the source's after a promotion. Changing them does not raise the epoch.
+    /// The group offsets that differ from the source cluster's after a promotion. Changing this field does not
+    /// increment `epoch`.
     pub moved_offsets: Vec<MovedOffset>,
 }
 
-/// A partition in which a group's offset differs from the source's after a promotion.
+/// A partition for which a group's committed offset differs between this cluster and the source after a promotion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MovedOffset {
     pub group_id: String,
@@ -63,7 +64,7 @@ pub struct LinkSettings {
 pub struct SourceProperties(pub BTreeMap<String, String>);
 
 impl SourceProperties {
-    /// If a link has this property, the brokers resolve the placeholders in its other properties.
+    /// The name of a marker property. If it is present, brokers resolve the placeholders in the other properties.
     pub const REFERENCES: &str = "raftsman.references";
 }
 
@@ -91,16 +92,16 @@ pub struct Mirror {
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// The start position and last rewind of each partition, by partition index. The list is empty unless the mirror
-    /// has a start position or was rewound.
+    /// For each partition index, the offset at which copying starts and the offsets of the last rewind. The list is
+    /// empty unless the mirror has a start position or was rewound.
     pub offsets: Vec<MirrorOffsets>,
-    /// The position at which copying ended in each partition. While the topic is being adopted or rewound, this is
+    /// The position at which copying ended in each partition. In the state `Adopting` and during a rewind, this is
     /// instead the position at which each partition's log must end.
     pub ends: Vec<MirrorEnd>,
-    /// Identifies the `promote` command that named the topic. See [`Link::promotion_of`].
+    /// The ID of the `promote` command that included this topic. See [`Link::promotion_of`].
     pub promotion: i64,
     /// Whether the topic may differ from its source. This is set if the last failover covered the whole link, as in a
-    /// failover drill, or if the mirror did not match its source at that time.
+    /// failover drill, or if the mirror did not match its source when it failed over.
     pub may_have_diverged: bool,
 }
 
@@ -118,14 +119,14 @@ pub struct MirrorEnd {
 pub struct MirrorOffsets {
     /// The source's records below this offset are not copied.
     pub start: Offset,
-    /// The offset at which the source topic began, if it was created as a mirror of this topic and the link now runs in
-    /// the opposite direction. The source lacks the records below this offset, so this cluster keeps them until the
-    /// source's log start offset passes this offset.
+    /// The offset at which the source topic began, if the source topic was once created as a mirror of this topic and
+    /// the link has since been reversed. The source lacks the records below this offset, so this cluster keeps them
+    /// until the source's log start offset passes this offset.
     pub source_start: Offset,
-    /// The oldest offset that the local log must still have to be reused. If the log starts later, a rewind copies the
-    /// whole partition again. A value of -1 always forces that full copy.
+    /// A rewind reuses the local log only if the log starts at or below this offset. Otherwise the rewind copies the
+    /// whole partition again. A value of -1 always forces a full copy.
     pub needed_from: Offset,
-    /// The end of the records that both clusters had before the rewind.
+    /// The offset up to which both clusters had the same records before the rewind.
     pub common_end: Offset,
     /// The log end before the rewind.
     pub old_end: Offset,
@@ -138,7 +139,7 @@ pub struct MirrorOffsets {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedMirror {
     pub source_topic_id: TopicId,
-    /// Where copying ended in each partition.
+    /// The offset at which copying ended in each partition.
     pub ends: Vec<Offset>,
     /// True if the topic became writable through a failover, and false if it was promoted.
     pub is_failed_over: bool,
@@ -164,7 +165,8 @@ fn may_be_same_topic(first: TopicId, second: TopicId) -> bool {
 }
 
 impl Link {
-    /// The ID of the promotion that includes this topic. A promotion's topics become writable together, or not at all.
+    /// Returns the ID of the running promotion that includes `mirror`, if any. All topics of a promotion become
+    /// writable atomically.
     pub fn promotion_of(&self, mirror: &Mirror) -> Option<i64> {
         const WHOLE_LINK: i64 = -1;
         match mirror.state {
@@ -231,7 +233,7 @@ impl MetadataImage {
         self.mirrors.get(&topic_id).filter(|mirror| !mirror.state.is_writable())
     }
 
-    /// The deleted topics of a link, ordered by name.
+    /// Returns the deleted mirror topics of a link, ordered by name.
     pub fn deleted_mirrors_of(&self, link_id: Uuid) -> impl Iterator<Item = (&Arc<str>, &Arc<DeletedMirror>)> {
         let from = self.deleted_mirrors.range((link_id, Arc::<str>::from(""))..);
         from.take_while(move |((id, _), _)| *id == link_id).map(|((_, topic), mirror)| (topic, mirror))

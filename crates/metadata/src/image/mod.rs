@@ -33,14 +33,14 @@ pub type FeatureRange = (Arc<str>, i16, i16);
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataImage {
-    /// The metadata version, which increases by one with every applied entry. Broker epochs and controller epochs are
-    /// metadata versions.
+    /// The image's version, which increases by one with every applied log entry. It is unrelated to the feature
+    /// `metadata.version`. Broker epochs and controller epochs are values of this counter.
     pub version: u64,
     /// The cluster ID, or `None` until the cluster has been formed.
     pub cluster_id: Option<Arc<str>>,
     /// The Kafka cluster whose data this cluster took over, if any.
     pub origin: Option<KafkaOrigin>,
-    /// The active controller's `node.id` and the version at which it became active.
+    /// The active controller's `node.id` and its controller epoch, which is the `version` at which it became active.
     pub controller: Option<(BrokerId, u64)>,
     /// The history of active controllers, oldest first. It has a limited length, and is recorded only from
     /// `raftsman.metadata.version` 4 on.
@@ -117,15 +117,15 @@ impl MetadataImage {
         self.brokers.get(&id).map(|b| b.broker_epoch)
     }
 
-    /// The names and dynamic settings of the resources of one type. Other resources are not visited.
+    /// Returns the name and dynamic settings of each resource of one type, without scanning the other types.
     pub fn configs_of(&self, resource_type: ConfigResourceType) -> impl Iterator<Item = (&Arc<str>, &Arc<Settings>)> {
         let from_first = self.configs.range(ConfigResource { resource_type, name: "".into() }..);
         let of_type = from_first.take_while(move |(resource, _)| resource.resource_type == resource_type);
         of_type.map(|(resource, settings)| (&resource.name, settings))
     }
 
-    /// The raw value of a dynamic setting, for keys that come from a request. Other code uses the typed
-    /// getters, such as [`MetadataImage::topic_setting`].
+    /// Returns a dynamic setting as an unparsed string. Use it if `key` comes from a request. Otherwise prefer the
+    /// typed getters, such as [`MetadataImage::topic_setting`].
     pub fn config(&self, resource: &ConfigResource, key: &str) -> Option<&Arc<str>> {
         self.configs.get(resource).and_then(|settings| settings.get(key))
     }

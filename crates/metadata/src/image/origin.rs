@@ -1,6 +1,6 @@
 use crate::BrokerRegistration;
 
-/// The Kafka cluster that this one has taken over.
+/// The Apache Kafka cluster whose data this cluster took over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KafkaOrigin {
     /// Kafka's finalized `metadata.version`.

@@ -16,8 +16,7 @@ pub enum RecoveryState {
 pub struct PartitionImage {
     /// The assigned replicas, with the preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// The directory of each replica, in the order of `replicas`. Zero means that it is not known
-    /// yet.
+    /// The log directory of each replica, in the order of `replicas`. `DirectoryId::ZERO` means not assigned yet.
     pub directories: Vec<DirectoryId>,
     /// Replicas that a reassignment is adding.
     pub adding_replicas: Vec<BrokerId>,
@@ -36,8 +35,8 @@ pub struct PartitionImage {
     /// Rises with every change of the partition.
     pub partition_epoch: PartitionEpoch,
     pub recovery_state: RecoveryState,
-    /// The weakest durability that has been in force since the replicas registered. The controller uses it to decide
-    /// whether a replica may have lost acknowledged records in an unclean shutdown.
+    /// The weakest durability that has applied to the partition since its replicas' brokers registered. The controller
+    /// uses it to decide whether a replica may have lost acknowledged records in an unclean shutdown.
     pub durability: Durability,
 }
 

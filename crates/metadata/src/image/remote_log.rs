@@ -23,16 +23,16 @@ pub struct RemoteLog {
     pub usage: RemoteLogUse,
     /// Records below this offset are deleted. `start` may be above `end`.
     pub start: Offset,
-    /// The offset after the last copied record.
+    /// The offset after the last uploaded record.
     pub end: Offset,
-    /// The leader epoch of the last copied record.
+    /// The leader epoch of the last uploaded record.
     pub last_epoch: LeaderEpoch,
-    /// The size of the copied batches.
+    /// The total size of the uploaded batches.
     pub bytes: u64,
-    /// An upper bound of the copied records' timestamps, or -1 if nothing is copied. For an object whose records have
-    /// no timestamps, the time of its upload is used. [`i64::MAX`] marks an incomplete copy.
+    /// An upper bound of the uploaded records' timestamps, or -1 if nothing is uploaded. For an object whose records
+    /// have no timestamps, the time of its upload is used. [`i64::MAX`] marks an incomplete copy.
     pub max_timestamp: i64,
-    /// The name of the manifest that lists the log's objects, or `None` if nothing has been copied.
+    /// The name of the manifest that lists the log's objects, or `None` if nothing has been uploaded.
     pub manifest: Option<Arc<str>>,
 }
 
@@ -43,7 +43,7 @@ impl RemoteLog {
         self.start >= 0 && self.end >= 0 && self.manifest.as_ref().is_none_or(|name| (1..=255).contains(&name.len()))
     }
 
-    /// The first offset that is neither copied nor deleted.
+    /// Returns the next offset to upload: the first offset that is neither uploaded nor deleted.
     pub fn next_offset(&self) -> Offset {
         self.end.max(self.start)
     }
@@ -59,7 +59,7 @@ pub struct RemoteLogRequest {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RemoteLogChange {
-    /// Sets or removes the remote log, if its version is still `based_on` (0 if there is none).
+    /// Sets or removes the remote log, if its version is still `based_on`. A missing remote log has version 0.
     Replace { based_on: u64, log: Option<RemoteLog> },
     /// Advances the start offset of a tiered log. The remote log's version does not change, so an in-flight `Replace`
     /// still applies.

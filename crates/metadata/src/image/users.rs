@@ -11,7 +11,7 @@ pub type ScramUsers = OrdMap<(Arc<str>, ScramMechanism), Arc<ScramCredential>>;
 /// SHA-256 of a token's HMAC. The HMAC is the token's password, so it is not stored.
 pub type TokenDigest = [u8; 32];
 
-/// A delegation token. Its users are named without Kafka's prefix `User:`.
+/// A delegation token. The owner, requester and renewers are user names without the prefix `User:`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DelegationToken {
     pub digest: TokenDigest,

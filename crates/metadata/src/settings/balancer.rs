@@ -20,7 +20,7 @@ impl BalancerSettings {
         percent.and_then(|percent| u64::try_from(percent).ok()).unwrap_or(100)
     }
 
-    /// The value of `balancer.moves` for these partitions.
+    /// Formats `moves` as a value of the setting `balancer.moves`.
     pub fn list(moves: &BTreeSet<TopicPartition>) -> String {
         moves.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
     }
@@ -43,8 +43,8 @@ impl MetadataImage {
         BalancerSettings::max_disk_usage(self.cluster_setting(node::BALANCER_MAX_DISK_USAGE_PERCENT))
     }
 
-    /// The replication throttle during the balancer's moves, in bytes per second. Applies to brokers
-    /// for which no rate is configured.
+    /// Returns the balancer's replication throttle in bytes per second, or `None` if the balancer is not reassigning
+    /// any partition. The throttle applies to brokers that have no throttled rate configured.
     pub(super) fn balancer_rate(&self) -> Option<i64> {
         self.cluster_setting(node::BALANCER_MOVES).filter(|moves| !moves.is_empty())?;
         let rate = node::BALANCER_THROTTLE_BYTES_PER_SECOND;

@@ -22,7 +22,7 @@ impl MetadataImage {
             let set = names.iter().filter_map(|name| Some((name, self.config(&resource, name)?)));
             set.for_each(|(name, value)| push(name, value, source));
         }
-        // All nodes must agree on this setting, so server.properties, which may differ, is ignored.
+        // All nodes must agree on `min.insync.replicas`, so its value in server.properties is ignored.
         if name != node::MIN_INSYNC_REPLICAS.name() {
             let given = names.iter().filter_map(|name| Some((name, file.get(*name)?)));
             given.for_each(|(name, value)| push(name, value, ConfigSource::StaticBrokerConfig));

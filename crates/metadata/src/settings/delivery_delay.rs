@@ -7,15 +7,16 @@ use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings, StaticSettings, TopicImage};
 
 impl MetadataImage {
-    /// How long after its timestamp a record of the topic is due, or `None` if the topic does not delay records.
+    /// Returns the topic's `delivery.delay.ms`: the time from a record's timestamp until consumers may read it. Returns
+    /// `None` if the topic has no delay.
     pub fn delivery_delay_ms(&self, topic: &TopicImage) -> Option<i64> {
         delay_in(self.configs.get(&ConfigResource::topic(topic.name.clone()))?)
     }
 
-    /// Checks all delayed topics, after a change of the broker defaults that they inherit.
+    /// Validates every topic that has `delivery.delay.ms`. Call it after changing a broker default that topics inherit.
     ///
     /// # Errors
-    /// A delayed topic would be compacted, or lose records before they are due.
+    /// Such a topic would be compacted, or retention would delete its records before their delay has passed.
     pub fn check_delivery_delays(&self, file: &StaticSettings) -> Result<(), InvalidConfig> {
         let mut topics = self.configs.iter().filter(|(of, _)| of.resource_type == ConfigResourceType::Topic);
         topics.try_for_each(|(of, settings)| self.check_delivery_delay(&of.name, settings, file))

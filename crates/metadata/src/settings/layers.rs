@@ -13,7 +13,7 @@ use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings};
 /// A node's static configuration (server.properties), as a map from setting name to value.
 pub type StaticSettings = BTreeMap<String, String>;
 
-/// The layer that a value comes from, with its code in DescribeConfigs.
+/// The configuration layer that a value comes from. The discriminant is `config_source` in DescribeConfigs responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
 pub enum ConfigSource {
@@ -64,16 +64,16 @@ impl ResolvedConfig {
 }
 
 impl MetadataImage {
-    /// The settings that DescribeConfigs returns if the request names none. Settings without
-    /// `is_listed` are included only if the topic overrides them.
+    /// Returns the topic settings that DescribeConfigs lists if the request names no keys. A setting for which
+    /// `ConfigKey::is_listed` is false is included only if the topic overrides it.
     pub fn listed_topic_keys(&self, topic: &str) -> impl Iterator<Item = &'static ConfigKey> {
         let set = self.configs.get(&ConfigResource::topic(topic));
         let is_set = move |key: &ConfigKey| set.is_some_and(|set| set.contains_key(key.name));
         TopicConfig::KEYS.iter().filter(move |key| key.is_listed || is_set(key))
     }
 
-    /// The values of a topic setting from all layers that set it. The first is in force; the last
-    /// is the default. `broker` is the broker whose dynamic settings are included.
+    /// Returns a topic setting's value from every layer that sets it. The first value is in effect, and the last is the
+    /// default. The per-broker dynamic layer is that of `broker`.
     pub fn topic_setting_layers(
         &self,
         topic: &str,
@@ -126,7 +126,7 @@ impl MetadataImage {
         RetentionConflict::among(&self.default_layers(topic::RETENTION_MS.key(), broker, file))
     }
 
-    /// The layers that a topic or group inherits for a setting. The first takes precedence.
+    /// Returns the layers that a topic or group inherits for a setting, in order of precedence.
     fn inherited_layers(
         &self,
         key: &ConfigKey,
@@ -158,7 +158,7 @@ impl MetadataImage {
             push(s, v, ConfigSource::DynamicDefaultBrokerConfig);
         });
         for synonym in key.synonyms {
-            // All nodes must agree on this setting, so server.properties, which may differ, is ignored.
+            // All nodes must agree on `min.insync.replicas`, so its value in server.properties is ignored.
             if let Some(value) = file.get(synonym.name).and_then(|value| key.from_file(synonym, value))
                 && key.name != topic::MIN_INSYNC_REPLICAS.name()
             {
@@ -177,11 +177,11 @@ impl MetadataImage {
         }
     }
 
-    /// Checks that a topic's settings do not contradict each other or the values that the topic
-    /// inherits, as Kafka's `LogConfig.validateValues` does. `file` has the controller's settings.
+    /// Checks that a topic's settings do not contradict each other or the values that the topic inherits, as Kafka's
+    /// `LogConfig.validateValues` does. `file` is the controller's server.properties.
     ///
     /// # Errors
-    /// Two settings contradict each other, or a broker might ignore one that protects the topic.
+    /// Two settings contradict each other, or brokers of an earlier release would ignore one of the settings.
     pub fn check_topic_settings(
         &self,
         topic: &str,
@@ -190,8 +190,8 @@ impl MetadataImage {
     ) -> Result<(), InvalidConfig> {
         self.check_delivery_delay(topic, settings, file)?;
         SchemaValidation::check_together(settings)?;
-        // Brokers that do not support level 1 would accept the settings without validating schemas.
-        // Such brokers cannot register once the level is finalized.
+        // Brokers that do not support `raftsman.metadata.version` 1 would accept the settings without validating
+        // schemas. Such brokers cannot register once that level is finalized.
         if SchemaValidation::of(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
             return Err(InvalidConfig::Conflict(format!(
                 "Brokers of earlier releases do not validate schemas. Upgrade all nodes, then run: kafka-features \
@@ -201,7 +201,7 @@ impl MetadataImage {
         TopicConfig::check_together(|key| self.own_or_inherited(settings, key, None, file))
     }
 
-    /// The value that would be in force for a topic with these settings.
+    /// Returns the effective value of `key` for a topic with these `settings`: its own value, or the inherited default.
     pub(super) fn own_or_inherited(
         &self,
         settings: &Settings,
@@ -240,9 +240,11 @@ impl MetadataImage {
     }
 
     /// Like [`MetadataImage::topic_config`], but never fails, because a replica has to keep working with any stored
-    /// value. Where `topic_config` would fail, the returned config disables deletion and compaction and keeps the valid
-    /// settings. The second value is the error that the operator has to correct. An inherited retention time of 0 and
-    /// conflicting retention units are such errors too, but leave the cleanup policy unchanged.
+    /// value. Any error is returned next to the config, for the operator to correct.
+    ///
+    /// Where `topic_config` would fail, the returned config keeps the valid settings and disables deletion and
+    /// compaction. An inherited retention time of 0 or a [`RetentionConflict`] is also returned as an error, but leaves
+    /// the cleanup policy unchanged.
     pub fn topic_config_or_keep(
         &self,
         topic: &str,
@@ -250,7 +252,7 @@ impl MetadataImage {
         file: &StaticSettings,
     ) -> (TopicConfig, Option<InvalidConfig>) {
         let layers = |key: &ConfigKey| self.topic_setting_layers(topic, key, Some(broker), file);
-        // The controller cannot check a delay against the defaults in this broker's server.properties.
+        // Check `delivery.delay.ms` again here, because the controller cannot see this broker's server.properties.
         let check_delay = |config: TopicConfig| config.check_delay(topic).map(|()| config);
         let error = match self.topic_config(topic, Some(broker), file).and_then(check_delay) {
             Ok(config) => {
@@ -268,7 +270,7 @@ impl MetadataImage {
         };
         let valid = TopicConfig::from_values(|key| match in_force(&layers(key)) {
             value if key.kind.allows(&value) => value,
-            // Switching tiered storage off would delete the records in object storage.
+            // Treat an invalid value as true, because disabling tiered storage would delete the remote records.
             _ if key.name == topic::REMOTE_STORAGE_ENABLE.name() => "true".into(),
             _ => key.default.unwrap_or_default().into(),
         });

@@ -1,7 +1,7 @@
 //! Reads settings from the image. Their names and types are in `raftsman_settings`.
 //!
-//! Reading order: `typed` (the getters that components use), `layers` (which layer a topic's value
-//! comes from), `broker_layers` (the same for brokers).
+//! Reading order: `typed` (the getters that components use), `layers` (the precedence of topic settings),
+//! `broker_layers` (the precedence of broker settings).
 
 mod balancer;
 mod broker_layers;

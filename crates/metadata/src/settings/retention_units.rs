@@ -1,9 +1,11 @@
 //! The precedence of `log.retention.ms`, `.minutes` and `.hours` across configuration layers.
 //!
-//! In Kafka, the setting with the finest unit applies, in whichever layer it is set. The controller rejects a dynamic
-//! value that would override a value with a finer unit, but it cannot see the server.properties of other nodes, so
-//! conflicts can still occur. In a conflict, the longer retention applies. Release 0.2.0 applied the dynamic value, so
-//! following Kafka's rule in every case could shorten the retention after an upgrade.
+//! In Kafka, the setting with the finest unit applies, in whichever layer it is set. Release 0.2.0 applied the dynamic
+//! value instead, so adopting Kafka's rule could shorten the retention after an upgrade. Where the two rules conflict,
+//! the longer retention therefore applies.
+//!
+//! The controller rejects a dynamic value that would override a value with a finer unit. Conflicts can still occur,
+//! because the controller cannot see the server.properties of other nodes.
 
 use std::fmt;
 
@@ -30,7 +32,7 @@ impl RetentionConflict {
     }
 
     pub fn finer_applies(&self) -> bool {
-        // Every negative value is unlimited.
+        // A negative retention means unlimited, so it compares as `u64::MAX`.
         let duration = |layer: &ResolvedConfig| {
             topic::RETENTION_MS.parse(&layer.topic_value()).map(|ms| u64::try_from(ms).unwrap_or(u64::MAX))
         };

@@ -35,8 +35,7 @@ impl MetadataImage {
 /// Getters for settings on which partition leaders and controllers must agree. The values come from the metadata,
 /// because server.properties may differ between nodes.
 impl MetadataImage {
-    /// The `min.insync.replicas` in force for a partition. It is at most the number of replicas, as
-    /// in Kafka.
+    /// Returns a partition's effective `min.insync.replicas`, capped at the number of replicas as in Kafka.
     pub fn min_insync_replicas(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         let configured = self.topic_or_cluster(&topic.name, topic::MIN_INSYNC_REPLICAS, node::MIN_INSYNC_REPLICAS);
         let configured = configured.and_then(|count| usize::try_from(count).ok()).unwrap_or(1);

@@ -1,4 +1,4 @@
-//! The authorizer and its indexes, compared with a model that reads every ACL.
+//! Compares the authorizer and its indexes with a reference model that scans all ACLs.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
@@ -13,7 +13,7 @@ use raftsman_metadata::{
 use raftsman_types::{Caller, Principal, Uuid};
 
 const ADDRESSES: [&str; 4] = ["10.0.0.1", "10.0.1.1", "::ffff:10.0.0.1", "::1"];
-/// Each host of an ACL, with the `ADDRESSES` that it stands for.
+/// The ACL hosts to test, each with the indexes of the `ADDRESSES` that it matches.
 const HOSTS: [(&str, &[usize]); 7] = [
     ("*", &[0, 1, 2, 3]),
     ("10.0.0.1", &[0, 2]),
@@ -40,7 +40,7 @@ fn formed() -> MetadataImage {
     MetadataImage { cluster_id: Some("c".into()), ..Default::default() }
 }
 
-/// An image after creations and deletions, and the ACLs that it should have.
+/// Generates an image by creating and deleting random ACLs, together with the ACLs that the image should contain.
 fn any_history() -> impl Strategy<Value = (MetadataImage, Vec<Acl>)> {
     prop::collection::vec((any_acl(), prop::option::weighted(0.3, any::<Index>())), 0..60).prop_map(|steps| {
         let (mut image, mut model) = (formed(), Vec::<(Uuid, Acl)>::new());
