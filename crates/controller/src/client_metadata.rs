@@ -10,8 +10,8 @@ use crate::raft::Quorum;
 /// Supplies the controller's listeners with metadata for authentication and authorization.
 ///
 /// The locally stored image, which may be stale, is published immediately. The returned future waits until the
-/// controller has caught up with the quorum, and then publishes every new image. Connections that authenticated before
-/// the controller caught up stay open only if the stored credentials and TLS settings turn out to be current.
+/// controller has caught up with the quorum, and then publishes every new image. Connections that authenticated against
+/// the stored image are closed if its credentials or TLS settings turn out to be outdated.
 pub(crate) fn publish_metadata(quorum: Arc<Quorum>, clients: KafkaClients) -> impl Future<Output = ()> {
     let KafkaClients { security, publish, secondary, .. } = clients;
     let stored = quorum.feed().image();

@@ -19,20 +19,19 @@ pub struct ControllerConfig {
     /// The controllers that form a dynamic quorum, from `kafka-storage format`. Empty if `voters` is
     /// set, or if this node has joined a cluster before.
     pub initial_controllers: Vec<Voter>,
-    /// The host under which other controllers reach this one. This controller's entry in `voters`,
-    /// if there is one, takes precedence.
+    /// The host at which other controllers reach this controller. If `voters` has an entry for this controller, that
+    /// entry takes precedence.
     pub advertised_host: String,
-    /// The port that goes with `advertised_host`.
+    /// The port at which other controllers reach this controller, unless `voters` has an entry for it.
     pub advertised_port: u16,
-    /// The directory of the metadata log, `<metadata.log.dir>/__cluster_metadata-0`. Nothing else
-    /// uses it.
+    /// The directory of the metadata log, `<metadata.log.dir>/__cluster_metadata-0`. It holds no other data.
     pub metadata_dir: PathBuf,
     /// `cluster.id` from `meta.properties`, if it is set.
     pub cluster_id: Option<String>,
     /// `directory.id` of `meta.properties`.
     pub directory_id: DirectoryId,
-    /// Describes the evidence, if any, that this node belonged to a cluster before this startup. A node with such
-    /// evidence and an empty metadata log may join a cluster, but must not help to form one.
+    /// A description of the evidence, if any, that this node has belonged to a cluster before. If this is set and the
+    /// metadata log is empty, the node may join a cluster, but must not take part in forming a new cluster.
     pub earlier_life: Option<String>,
     /// The path of the node's server.properties. It is inserted into the commands that error messages suggest.
     pub settings_file: Option<PathBuf>,
@@ -47,13 +46,13 @@ pub struct ControllerConfig {
     pub controller_security: Security,
     /// Limits of the controllers' listener.
     pub listener_limits: ListenerLimits,
-    /// `controller.quorum.auto.join.enable`: whether this controller asks to become a voter once it
-    /// follows the metadata. Only used if `voters` is empty.
+    /// `controller.quorum.auto.join.enable`: whether this controller asks to become a voter once it replicates the
+    /// metadata log. Only used if `voters` is empty.
     pub joins_as_voter: bool,
 }
 
 impl ControllerConfig {
-    /// The command that re-forms the quorum from this controller, for messages.
+    /// Returns the `raftsman quorum reform` command for this node, for use in error messages.
     pub(crate) fn reform_command(&self) -> String {
         match &self.settings_file {
             Some(path) => format!("`raftsman quorum reform '{}'`", path.display()),
@@ -67,7 +66,7 @@ impl ControllerConfig {
         self.voters.iter().any(|voter| voter.node_id != self.node_id) || self.bootstrap_servers.len() > 1
     }
 
-    /// The host and port under which the other controllers reach this one.
+    /// Returns the host and port at which the other controllers reach this controller.
     pub fn own_address(&self) -> (String, u16) {
         match self.voters.iter().find(|voter| voter.node_id == self.node_id) {
             Some(own) => (own.host.clone(), own.port),
@@ -103,7 +102,8 @@ pub struct SecondaryListener {
 /// Limits of the controllers' listener (`docs/limits.md`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerLimits {
-    /// The maximum number of open connections. A quarter is reserved for the addresses of controllers and brokers.
+    /// The maximum number of open connections. A quarter of them is reserved for the addresses of controllers and
+    /// brokers.
     pub max_connections: usize,
     /// How long a new connection may take to begin HTTP/2, or to send its first Kafka request.
     pub handshake_timeout: Duration,
@@ -135,8 +135,8 @@ pub struct RaftTimings {
     /// The interval of the leader's heartbeats. It is also the deadline of one AppendEntries
     /// request.
     pub heartbeat_ms: u64,
-    /// The lower bound of the randomized election timeout. The timeout matters only if no broken connection has
-    /// revealed the leader's failure earlier.
+    /// The lower bound of the randomized election timeout. An election starts without this timeout if a broken
+    /// connection reveals the leader's failure.
     pub election_timeout_min_ms: u64,
     /// The upper bound of the randomized election timeout. It is also the duration of the leader's lease.
     pub election_timeout_max_ms: u64,
@@ -155,7 +155,8 @@ impl RaftTimings {
     /// immediately.
     pub fn with_fetch_timeout(ms: u64) -> RaftTimings {
         let default = RaftTimings::default();
-        // A follower waits for the end of the lease, and then for its own timeout.
+        // A follower waits for the leader's lease to expire, and then for its election timeout. Each takes at most
+        // `election_timeout_max_ms`.
         let longest_wait = 2 * default.election_timeout_max_ms;
         let scale = |part: u64| part * ms.max(longest_wait) / longest_wait;
         RaftTimings {

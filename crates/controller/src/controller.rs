@@ -40,10 +40,10 @@ pub enum StartError {
     NoQuorum,
     #[error("controller.quorum.voters names node.id {0} twice: give each controller its own")]
     VoterTwice(raftsman_types::BrokerId),
-    /// The metadata directory cannot be used. The text says what to do.
+    /// The metadata directory cannot be used. The message tells the operator how to recover.
     #[error("{0}")]
     Storage(String),
-    /// The metadata directory is corrupt. The message does not say how to recover.
+    /// The metadata directory is corrupt. The message describes the corruption, without recovery instructions.
     #[error("{0}")]
     Corrupt(String),
     #[error("the controller's listener cannot be used: {0}")]
@@ -66,7 +66,7 @@ impl From<OpenError> for StartError {
 #[derive(Debug)]
 pub struct Controller;
 
-/// A running controller. Dropping it stops it.
+/// A handle to a running controller. Dropping the handle stops the controller.
 #[derive(Debug)]
 pub struct ControllerHandle {
     health: watch::Receiver<ControllerHealth>,
@@ -77,7 +77,7 @@ pub struct ControllerHandle {
     quorum: Weak<Quorum>,
 }
 
-/// The threads that serve Kafka's clients, if there are any.
+/// A `Debug` wrapper for the controller's `KafkaClients`, which is `None` if the listener serves only gRPC.
 struct Clients(Option<KafkaClients>);
 
 impl std::fmt::Debug for Clients {
@@ -96,8 +96,8 @@ impl Controller {
         Ok(StoppedController(Storage::open(&config.metadata_dir, config.node_id, config.directory_id, cluster_id)?))
     }
 
-    /// Replaces a corrupt metadata directory with what can still be read from it. The quorum has to be
-    /// re-formed afterwards. Returns where the corrupt files are kept.
+    /// Replaces a corrupt metadata directory with its readable contents. The quorum has to be re-formed afterwards.
+    /// Returns the path to which the corrupt files were moved.
     ///
     /// # Errors
     /// Nothing can be read, or the directory cannot be written.
@@ -105,10 +105,11 @@ impl Controller {
         Box::pin(salvage(&config.metadata_dir))
     }
 
-    /// Opens the metadata directory and starts the controller on four threads: for Raft and all connections to other
-    /// nodes, for the actor, for decisions and for metadata streams. Returns before the controller belongs to a
-    /// cluster: see [`ControllerHandle::watch_health`]. Without `clients` the listener only speaks
-    /// gRPC.
+    /// Opens the metadata directory and starts the controller. It runs on four threads: one for Raft and all
+    /// connections to other nodes, one for the actor, one for decisions, and one for streaming metadata to brokers.
+    ///
+    /// Returns before the controller belongs to a cluster: see [`ControllerHandle::watch_health`]. If `clients` is
+    /// `None`, the listener serves only gRPC, not the Kafka protocol.
     ///
     /// # Errors
     /// The configuration has no quorum, or the directory or the listener cannot be used. Problems
@@ -159,9 +160,9 @@ impl Controller {
     }
 }
 
-/// Opens the metadata directory. If it is corrupt and other controllers exist, moves it aside and starts with an empty
-/// one. The controller then joins as a new member, as after a disk loss, because it must not vote under its old
-/// identity without the entries that it acknowledged.
+/// Opens the metadata directory. If the directory is corrupt and other controllers exist, it is moved aside and
+/// replaced by an empty directory. The controller then joins as a new member, as after a disk loss, because it must not
+/// vote under its old identity without the entries that it acknowledged.
 fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
     let problem = match Controller::open(config) {
         Err(StartError::Corrupt(problem)) => problem,
@@ -217,7 +218,7 @@ fn spawn(name: &str, work: BoxFuture<'static, ()>) -> Result<(Handle, JoinHandle
     Ok((handle, thread.map_err(StartError::Thread)?))
 }
 
-/// Completes when the driver, which owns the channel's sender, has ended.
+/// Completes when the `Driver` task has ended, which drops the sender of `active`.
 fn wait_for_driver(mut active: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move { while active.changed().await.is_ok() {} })
 }
@@ -404,7 +405,8 @@ impl ControllerHandle {
         &self.metrics
     }
 
-    /// The listener's metrics, if it uses TLS or SASL. An unsecured listener does not count the traffic of nodes.
+    /// Returns the listener's metrics if it uses TLS or SASL. Otherwise returns `None`, because the metrics of an
+    /// unsecured listener omit inter-node traffic.
     pub fn secured_listener_metrics(&self) -> Option<Arc<NetworkMetrics>> {
         let clients = self.clients.0.as_ref().filter(|clients| !clients.security.is_open())?;
         Some(clients.threads.metrics().clone())
@@ -422,8 +424,8 @@ impl ControllerHandle {
         self.health.borrow().cluster_id.clone()
     }
 
-    /// If this controller is the only voter, waits briefly until this node's stopped broker is fenced. Once this
-    /// controller is gone, no other controller can tell the remaining brokers that this node's broker has stopped.
+    /// If this controller is the only voter, waits briefly until the stopped broker on the same node is fenced. After
+    /// this controller stops, nothing can fence that broker and move its leaderships to the remaining brokers.
     pub async fn wait_until_broker_is_fenced(&self) {
         let health = self.health();
         let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };
@@ -449,7 +451,7 @@ impl ControllerHandle {
 
     fn stop_and_join(&mut self) {
         if let Some(stop) = self.stop.take() {
-            // The thread may have ended already.
+            // Sending fails only if the Raft thread has already ended.
             let _ = stop.send(());
         }
         for thread in self.threads.drain(..) {

@@ -112,7 +112,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
         MetadataRecord::AllocateProducerIds { next_producer_id, .. } => format!("raised the next producer id to {next_producer_id}"),
-        // The function `changes` describes these records.
+        // `changes`, the caller of this function, describes these records itself.
         MetadataRecord::CreateTopic { .. }
         | MetadataRecord::SetRemoteLog { .. }
         | MetadataRecord::CreatePartition { .. }

@@ -11,7 +11,7 @@ const STEP_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the balancer waits before it plans again, if the last plan found nothing to move.
 const IDLE_PLAN_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Schedules the balancer's steps. `decide` chooses the moves.
+/// Schedules the balancer's steps. The moves themselves are chosen by [`crate::decide::propose_moves`].
 #[derive(Debug, Default)]
 pub(super) struct Balancer {
     next: Option<MonotonicTime>,

@@ -20,7 +20,7 @@ fn switch_balancer(bench: &mut Bench, value: &str) {
     bench.commit_all();
 }
 
-/// Lets time pass while brokers 1 and 2 send heartbeats. Returns the plans that are asked for.
+/// Advances the clock by `ms` while brokers 1 and 2 send heartbeats. Returns the image of each `Effect::PlanMoves`.
 fn plans_within(bench: &mut Bench, ms: u64) -> Vec<MetadataImage> {
     for _ in 0..ms / 500 {
         bench.now += 500;

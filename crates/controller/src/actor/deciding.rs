@@ -11,8 +11,8 @@ use super::{Actor, Effect, FinishedDecision, InFlight, PendingDecision, Phase, P
 use crate::decide::{self, BrokerReference, Outcome, Reply, Request};
 
 impl<R: Rng> Actor<R> {
-    /// Proposes this controller's activation if it is due. Once active, proposes the next entry to Raft if none is in
-    /// flight.
+    /// Proposes this controller's `Activate` record if it is due. An active controller instead proposes its next entry
+    /// to Raft, unless an entry is already in flight.
     pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if let Phase::Waiting(at) = self.phase
             && now >= at
@@ -61,8 +61,8 @@ impl<R: Rng> Actor<R> {
         })
     }
 
-    /// Queues a decision's records. A decision of an earlier controller epoch is dropped, because its request was
-    /// rejected when that epoch ended.
+    /// Queues a decision's records for Raft. A decision from an earlier controller epoch is dropped, because its
+    /// request was already rejected when that epoch ended.
     pub fn finish_decision(&mut self, now: MonotonicTime, decision: FinishedDecision, effects: &mut Vec<Effect>) {
         let FinishedDecision { controller_epoch, request, outcome, image, fault, incident, audit, incidents } =
             decision;
@@ -114,7 +114,7 @@ impl<R: Rng> Actor<R> {
         let has_changed = !outcome.entries.is_empty();
         match request {
             Request::RebalanceLeaders if outcome.is_step_of(request) => self.rebalance_at = Some(now),
-            // Restart the rebalance delay, because clients do not reconnect immediately to a broker that was down.
+            // Restart the leader rebalance delay, so that clients have time to reconnect to the unfenced broker.
             Request::UnfenceBroker(_) if has_changed => {
                 self.rebalance_at = None;
                 self.rebalance_soon(now);

@@ -1,5 +1,5 @@
-//! Runs one decision on a copy of the state that it reads. Decisions run outside the actor, because their cost grows
-//! with the cluster.
+//! Decides one request, using a copy of the actor's state. Decisions run outside the actor's thread, because they can
+//! take long in a large cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub struct FinishedDecision {
     pub(super) controller_epoch: u64,
     pub(super) request: Option<Request>,
     pub(super) outcome: Outcome,
-    /// The image after the outcome's records.
+    /// The metadata image with the outcome's records applied.
     pub(super) image: MetadataImage,
     /// The error message if the request was rejected because of a bug.
     pub(super) fault: Option<String>,

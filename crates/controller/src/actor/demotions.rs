@@ -1,5 +1,5 @@
-//! Passes the delays that brokers report to `Degradation`, which detects slow brokers, and queues the resulting
-//! requests to demote or restore brokers.
+//! Passes the flush and scheduling delays from broker heartbeats to `Degradation`, which detects slow brokers. Queues
+//! the resulting requests to demote or restore brokers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -51,8 +51,8 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// Requests the next step of a controlled shutdown if it is due. Otherwise the broker asks again with
-    /// its next heartbeat.
+    /// Queues the next step of a controlled shutdown, unless `Pacing` holds it back. In that case nothing happens until
+    /// the broker's next heartbeat repeats the shutdown request.
     pub(super) fn continue_shutdown(&mut self, now: MonotonicTime, broker: BrokerReference, effects: &mut Vec<Effect>) {
         if !self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
             return;

@@ -10,7 +10,7 @@ use super::tests::{Bench, create_on, register};
 use crate::decide::{AlterPartition, Controllers, PartitionIsr, Request};
 use crate::heartbeat::{Delays, Heartbeat, SessionEvent, StreamId};
 
-/// Sends heartbeats for some seconds. Broker 2 has a slow disk.
+/// Sends heartbeats from brokers 1 to 3 for `seconds`. Broker 2 reports a slow disk, and `stopping` asks to shut down.
 fn run(bench: &mut Bench, seconds: u64, stopping: Option<i32>) {
     for _ in 0..5 * seconds {
         bench.now += 200;
@@ -41,7 +41,7 @@ fn three_brokers(min_insync_replicas: i32) -> Bench {
     bench
 }
 
-/// Three brokers, of which broker 2 is demoted.
+/// Creates a cluster of three brokers in which broker 2 is demoted.
 fn demoted() -> Bench {
     let mut bench = three_brokers(1);
     for (name, replicas) in [("three", &[2, 3, 1][..]), ("two", &[2, 3]), ("one", &[2])] {

@@ -23,9 +23,9 @@ pub enum Event {
         request: Request,
     },
     Session(SessionEvent),
-    /// The new image, after the state machine has applied entries or installed a snapshot. Sent on every node, active
-    /// or not, and always before the `Proposed` event of an entry that the image contains. The actor ignores a version
-    /// that is not above the last one.
+    /// Delivers the new image after the Raft state machine has applied entries or installed a snapshot. The driver
+    /// sends this event on every controller, active or not, and before the `Proposed` event of any entry that the image
+    /// contains. The actor ignores an image that is not newer than its current image.
     ImageAdvanced(MetadataImage),
     /// The outcome of a proposal is known.
     Proposed {
@@ -34,12 +34,12 @@ pub enum Event {
     },
     /// The moves that `Effect::PlanMoves` asked for.
     MovesPlanned(Vec<ProposedMove>),
-    /// The features that the quorum's controllers have just reported. The actor keeps this report until it loses
-    /// leadership.
+    /// The result of polling the quorum's controllers for their supported features. The actor keeps the result until it
+    /// loses leadership.
     ControllersSurveyed(Controllers),
     /// Raft made this node its leader.
     LeadershipGained,
-    /// This node no longer leads. May be sent more than once.
+    /// This node is no longer the Raft leader. The event may be sent more than once.
     LeadershipLost,
     /// A timer tick. The driver must send it no later than [`super::Actor::next_deadline`].
     Tick,
@@ -52,7 +52,7 @@ pub enum ProposalOutcome {
         /// The image version after the entry.
         version: u64,
     },
-    /// The entry was committed but had no effect on any node, because it was based on a different metadata version.
+    /// The entry was committed but had no effect on any node, because its `base_version` was not the image's version.
     Stale,
     /// The entry is not in the log and never will be: Raft rejected it or redirected to another leader.
     NotProposed,
@@ -60,7 +60,7 @@ pub enum ProposalOutcome {
     Unknown,
 }
 
-/// The actor's outputs. The driver carries them out in order.
+/// The actor's outputs. The driver (the task that owns the actor) carries them out in order.
 #[derive(Debug, Clone, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "effects are carried out at once, not stored")]
 pub enum Effect {
@@ -94,10 +94,10 @@ pub enum Effect {
 /// Why a request was not decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotDecided {
-    /// Nothing was done. Ask the active controller.
+    /// The request was not executed. The sender should retry it on the active controller.
     #[error("this controller is not active")]
     NotActive,
-    /// Nothing was done, because the queue is full.
+    /// The request was not executed, because the request queue is full.
     #[error("too many requests wait for the controller")]
     Overloaded,
     /// The request may or may not take effect.

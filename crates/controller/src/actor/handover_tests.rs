@@ -1,4 +1,4 @@
-//! Changes of many partitions, rejected changes, and what the log says about them.
+//! Tests large leadership transfers, rejected decisions, and the server log messages about both.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ fn topic(name: &str, partitions: usize) -> CreatableTopic {
     CreatableTopic { name, num_partitions: -1, replication_factor: -1, assignments, configs: Vec::new() }
 }
 
-/// Two brokers and a topic `t`, which broker 2 leads.
+/// Creates a cluster with two brokers and a topic `t`, all of whose partitions broker 2 leads.
 fn cluster(partitions: usize) -> Bench {
     let mut bench = Bench::with_broker();
     bench.ask(register(2));
@@ -159,7 +159,7 @@ fn a_controller_that_fails_leaves_whole_topics_and_does_not_say_that_nothing_was
 #[test]
 fn a_change_that_cannot_be_replayed_is_rejected_and_logged_once() {
     let mut bench = cluster(1);
-    // Every change of this partition is invalid, as if `decide` had a bug.
+    // Corrupt the partition's state, so that every change of it breaks an invariant, as if `decide` had a bug.
     let id = bench.log.topic_ids["t"];
     let topic = Arc::make_mut(bench.log.topics.get_mut(&id).expect("created"));
     Arc::make_mut(topic.partitions.get_mut(&0).expect("created")).directories.clear();
@@ -180,7 +180,7 @@ fn a_change_that_cannot_be_replayed_is_rejected_and_logged_once() {
     bench.commit_all();
     assert!(bench.log.topic_by_name("other").is_some());
 
-    // The broker is fenced once the partition is gone.
+    // Fencing broker 2 fails while the corrupt partition exists, and succeeds once its topic is deleted.
     let pass_a_session = |bench: &mut Bench| {
         for _ in 0..12 {
             bench.now += 100;

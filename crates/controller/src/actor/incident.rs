@@ -30,11 +30,12 @@ pub enum Severity {
     Error,
 }
 
-/// Builds the log messages for the controller's decisions. A change that takes several steps is logged once, after its
-/// last step.
+/// Builds the server log messages for the controller's decisions. A controlled shutdown or leader rebalance that takes
+/// several steps is logged once, after its last step.
 #[derive(Debug, Default)]
 pub(super) struct Incidents {
-    /// The changes accumulated by earlier steps, keyed by the stopping broker, or by `None` for a leader rebalance.
+    /// The partition changes from the earlier steps of each unfinished leadership transfer. The key is the broker in
+    /// controlled shutdown, or `None` for a leader rebalance.
     steps: BTreeMap<Option<BrokerId>, Changes>,
     last_rejection: Option<(MonotonicTime, String)>,
 }
@@ -149,7 +150,7 @@ fn reason(expiry: Expiry) -> String {
     }
 }
 
-/// Describes a broker's restart for the log. `None` for its first registration.
+/// Describes a broker's restart for the server log. Returns `None` if the broker is registering for the first time.
 fn describe_restart(
     request: &RegisterBroker,
     image: &MetadataImage,

@@ -1,5 +1,5 @@
-//! Simulates the loss of a broker in a cluster whose decisions take longer than the session timeout. The controller
-//! and the brokers' leases are the production state machines. Raft commits one entry in each step.
+//! Simulates the loss of a broker in a cluster whose decisions take longer than the session timeout. The test runs the
+//! real `Actor` and the brokers' real `ControllerContact` leases. A simulated Raft commits one entry per step.
 
 use raftsman_metadata::MetadataRecord;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
@@ -45,8 +45,8 @@ impl Simulation {
         Simulation { bench, contacts, heartbeats: Vec::new(), fenced: Vec::new(), out_of_contact: BTreeSet::new() }
     }
 
-    /// Runs for eight seconds in which `LOST` is silent. A decision takes `record_cost` for each record. With
-    /// `is_blocking`, the actor handles no events meanwhile.
+    /// Simulates eight seconds in which the broker `LOST` sends no heartbeats. A decision takes `record_cost` per
+    /// record. If `is_blocking` is set, the actor handles no events while a decision runs.
     fn run(&mut self, record_cost: Duration, is_blocking: bool) {
         let mut running = None;
         while self.bench.now < 8000 {

@@ -1,4 +1,4 @@
-//! The start and the end of a controller epoch.
+//! Activates and deactivates the controller when it gains or loses Raft leadership.
 
 use raftsman_types::MonotonicTime;
 use rand::Rng;
@@ -22,8 +22,8 @@ impl<R: Rng> Actor<R> {
         self.rebalance_soon(now);
     }
 
-    /// Drops everything that is decided but not committed. If this node still leads, it activates
-    /// itself again.
+    /// Drops all uncommitted decisions, and schedules a new `Activate` record in case this node is still the Raft
+    /// leader. The requests of the in-flight entry fail with `failure`.
     pub(super) fn reload(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>, failure: NotDecided) {
         let version = self.applied.version;
         if let Some(in_flight) = self.in_flight.take() {
@@ -34,8 +34,8 @@ impl<R: Rng> Actor<R> {
         if was_active {
             effects.push(Effect::Active(false));
         }
-        // An entry with an unknown outcome may still be applied, so activate again immediately to
-        // settle the outcome. After other failures, back off, because Raft may keep rejecting entries.
+        // An entry with an unknown outcome may still be applied. Propose `Activate` immediately, because committing it
+        // makes that entry stale. After other failures, back off, because Raft may keep rejecting entries.
         let is_open = was_active && failure == NotDecided::Unknown;
         let retry = if is_open { now } else { now + ACTIVATION_RETRY };
         self.phase = Phase::Waiting(retry);
@@ -63,7 +63,7 @@ impl<R: Rng> Actor<R> {
         self.carry_out(now, wanted, effects);
     }
 
-    /// Sets aside the replies of the in-flight entry until the driver reports the entry's outcome.
+    /// Moves the replies that wait for the in-flight entry to `orphans`, until `Event::Proposed` reports the outcome.
     pub(super) fn orphan(&mut self) {
         if let Some(in_flight) = self.in_flight.take() {
             self.orphans.insert(in_flight.proposal, in_flight.parked);

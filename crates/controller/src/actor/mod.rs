@@ -1,15 +1,15 @@
-//! The active controller's rules: which request is decided when, and which reply may be sent. A
-//! pure state machine. A tokio task passes events in and carries out effects.
+//! The active controller's state machine, which chooses when a request is decided and when its reply is sent. It does
+//! no I/O: the *driver*, a tokio task, passes events in and carries out the effects.
 //!
 //! # Rules
 //!
-//! - Requests are decided in order against the image *as decided so far*. Their records are
-//!   proposed as one entry at a time.
+//! - Requests are decided in order, each against the *decided image*, which includes all earlier decisions whether or
+//!   not they are committed. The records are proposed to Raft one entry at a time.
 //! - One decision runs at a time, outside the actor, so that heartbeats never wait for it.
-//! - A reply, even an error or a read, is sent when the entry that it may depend on is committed.
-//! - If an entry was not applied, everything decided on top of it is dropped. The decided image is reloaded from the
-//!   committed one, never rolled back. The controller commits a new `Activate` record before it decides again, which
-//!   makes any older proposal that is still in flight stale.
+//! - Every reply, even an error or a read, is held back until all earlier decisions are committed.
+//! - If an entry was not applied, all later decisions are dropped, and the decided image is reset to the committed
+//!   image. The controller then commits a new `Activate` record before it decides again, which makes any older proposal
+//!   that is still in flight stale.
 //! - Records that would break an invariant of the metadata are not proposed. Their request is
 //!   rejected.
 //! - Partition leaderships move away from live brokers in batches, called steps. A step waits until all brokers have
@@ -21,19 +21,19 @@
 //! One task owns the actor. It calls [`Actor::step`] for each event, one at a time, and carries out
 //! the effects in order:
 //!
-//! 1. `Event::ImageAdvanced(image)` whenever the state machine has applied something, on every
-//!    node, including what was loaded from disk at startup. Cloning the image is O(1). The event
-//!    must come *before* the `Proposed { Applied }` of an entry in it.
+//! 1. `Event::ImageAdvanced(image)` on every controller, whenever Raft's state machine has applied entries or has
+//!    loaded them from disk at startup. Cloning the image is O(1). The event must come *before* the
+//!    `Proposed { Applied }` event of any entry that the image contains.
 //! 2. `Event::LeadershipGained` when Raft's metrics say that this node leads, `LeadershipLost` when they no longer do.
-//!    The actor then proposes `Activate` (in an empty cluster also `FormCluster`), and requests wait until that is
-//!    applied. Late events do no harm: an entry of a former leader is either rejected by Raft, or ignored as stale when
-//!    it is replayed.
+//!    On `LeadershipGained` the actor proposes `Activate` (in an empty cluster also `FormCluster`), and requests wait
+//!    until those records are applied. A late event does no harm: an entry of a former leader is either rejected by
+//!    Raft, or ignored as stale when it is replayed.
 //! 3. `Effect::Propose` → `raft.client_write(entry)` in its own task, which ends with `Event::Proposed`. Every proposal
 //!    gets exactly one outcome, limited by a deadline of the driver: applied → `Applied { version }` or `Stale`, as
 //!    `MetadataImage::replay` says; `ForwardToLeader` → `NotProposed`; deadline, `Fatal` or anything else → `Unknown`.
 //!    At most one proposal of the current leadership is in flight. A proposal of an earlier leadership may also still
 //!    be in flight, and its outcome is reported as well.
-//! 4. `Event::Request` with a number from the driver. Exactly one `Effect::Reply` with that number
+//! 4. `Event::Request` with a `RequestId` that the driver assigns. Exactly one `Effect::Reply` with that ID
 //!    follows, unless the process ends. The driver may stop waiting at any time; the client then
 //!    gets an *unknown* outcome, and the late reply is dropped.
 //! 5. Each `BrokerSession` stream gets a `StreamId`. Its messages are `SessionEvent::Heartbeat`,
@@ -130,7 +130,7 @@ enum Phase {
     Inactive,
     /// This node is the Raft leader, and will propose its `Activate` record at this time.
     Waiting(MonotonicTime),
-    /// The `Activate` record is proposed, or is applied but not yet in the actor's image.
+    /// The `Activate` record has been proposed, and the actor's image does not contain it yet.
     Activating,
     /// The controller decides requests. The value is the controller epoch.
     Active(u64),
@@ -141,7 +141,7 @@ enum Phase {
 struct InFlight {
     proposal: ProposalId,
     parked: Vec<Parked>,
-    /// The version that the applied entry created. The replies wait until the actor's image reaches that version.
+    /// The image version that the entry created, once it is applied. The replies wait until the actor has that image.
     applied_as: Option<u64>,
 }
 
@@ -157,10 +157,10 @@ pub struct Actor<R> {
     queue: VecDeque<(RequestId, Request)>,
     /// The controller's own requests that are in progress, tracked to avoid queueing duplicates.
     internal: BTreeSet<Internal>,
-    /// The origin of the request that is being decided.
+    /// The sender of the request that is being decided, or `None` if no decision is running.
     deciding: Option<Origin>,
     in_flight: Option<InFlight>,
-    /// Replies that depend on proposals of earlier leaderships whose outcome is unknown.
+    /// The held-back replies of proposals from earlier controller epochs, until each proposal's outcome is known.
     orphans: BTreeMap<ProposalId, Vec<Parked>>,
     next_proposal: u64,
     parked: usize,
@@ -221,7 +221,7 @@ impl<R: Rng> Actor<R> {
         matches!(self.phase, Phase::Active(_))
     }
 
-    /// The metadata versions of the connected brokers.
+    /// Returns the `MetadataImage::version` that each connected broker has applied.
     pub fn broker_positions(&self, now: MonotonicTime) -> Vec<BrokerPosition> {
         self.sessions.positions(now)
     }
@@ -260,7 +260,7 @@ impl<R: Rng> Actor<R> {
         self.advance(now, effects);
     }
 
-    /// When `Event::Tick` is due.
+    /// Returns the time by which the driver must send the next `Event::Tick`.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let activation = match self.phase {
             Phase::Inactive | Phase::Activating => None,
@@ -359,8 +359,8 @@ impl<R: Rng> Actor<R> {
         if let Phase::Active(epoch) = self.phase
             && self.applied.controller != Some((self.config.node_id, epoch))
         {
-            // Another controller was active in between. If Raft still lets this node lead, it
-            // activates itself again.
+            // Another controller has become active since this epoch began. Drop the uncommitted decisions, and activate
+            // again if this node is still the Raft leader.
             self.orphan();
             self.reload(now, effects, NotDecided::NotActive);
         }
@@ -412,7 +412,7 @@ impl<R: Rng> Actor<R> {
             if self.applied.controller == Some((self.config.node_id, version)) {
                 self.become_active(now, version, effects);
             } else {
-                // Another controller has become active since.
+                // Another controller's `Activate` record was applied after this controller's, so try again later.
                 self.phase = Phase::Waiting(now + ACTIVATION_RETRY);
             }
         }

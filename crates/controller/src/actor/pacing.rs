@@ -1,4 +1,4 @@
-//! Paces large leadership transfers away from live brokers, by deciding when the next batch may move.
+//! Paces large leadership transfers away from live brokers. Leaderships move in batches, called steps.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::heartbeat::Sessions;
 /// How long the next batch of leadership transfers waits for a broker that has not applied the previous batch.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Tracks the latest step of a large leadership transfer until all brokers have applied that step.
+/// Tracks the latest batch (step) of a large leadership transfer until all brokers have applied it.
 #[derive(Debug, Default)]
 pub(super) struct Pacing(Option<Step>);
 
 #[derive(Debug)]
 struct Step {
     decided_at: MonotonicTime,
-    /// The metadata version that contains the step.
+    /// The `MetadataImage::version` that a broker has reached once it has applied the step.
     version: u64,
 }
 

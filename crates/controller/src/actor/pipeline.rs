@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// The batch size of metadata log entries: decisions share an entry until it reaches this size. With the decision that
-/// crosses this limit, the entry still fits in 256 KiB, unless that decision is a large change of one topic.
+/// The size up to which further decisions are added to a metadata log entry. The last decision may exceed this limit,
+/// but the entry still fits in 256 KiB, unless that decision is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
@@ -66,7 +66,7 @@ impl Internal {
     }
 }
 
-/// A reply that waits until the state it is based on is committed.
+/// A reply that is held back until the records that it depends on are committed.
 #[derive(Debug)]
 pub(super) struct Parked {
     pub(super) origin: Origin,
@@ -100,31 +100,31 @@ impl Pipeline {
         Pipeline { image: image.clone(), waiting: VecDeque::new() }
     }
 
-    /// The image for the next decision.
+    /// Returns the image that the next decision reads, which includes all uncommitted decisions.
     pub(super) fn image(&self) -> &MetadataImage {
         &self.image
     }
 
-    /// The version of the image once everything that is decided is committed.
+    /// Returns the version that the image will have once all decisions so far are committed.
     pub(super) fn last_version(&self) -> u64 {
         self.image.version + u64::from(!self.waiting.is_empty())
     }
 
-    /// Whether further requests should wait undecided.
+    /// Whether so many entries wait to be proposed that no further request should be decided.
     pub(super) fn is_full(&self) -> bool {
         self.waiting.len() >= MAX_WAITING_ENTRIES
     }
 
     /// Starts a new entry if the last waiting entry is full. Call this before each decision, so that the decision sees
-    /// the metadata version on which its records will be based.
+    /// the `base_version` of the entry that will hold its records.
     pub(super) fn prepare(&mut self) {
         if self.waiting.back().is_some_and(|open| open.bytes >= JOIN_BYTES) {
             self.open_entry();
         }
     }
 
-    /// Queues the records of a validated outcome, whose result is `image`. Returns the outcome's reply if it does not
-    /// have to wait for a queued entry.
+    /// Queues the records of a validated outcome. `image` is the image with those records applied. The reply is
+    /// attached to the last waiting entry, or is returned if no entry is waiting.
     pub(super) fn accept(
         &mut self,
         origin: Origin,
@@ -165,7 +165,7 @@ impl Pipeline {
         self.waiting.pop_front()
     }
 
-    /// The replies to everything that was decided but not proposed.
+    /// Discards the waiting entries, and returns the replies that were held back for them.
     pub(super) fn into_parked(self) -> impl Iterator<Item = Parked> {
         self.waiting.into_iter().flat_map(|decided| decided.parked)
     }

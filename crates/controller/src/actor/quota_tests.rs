@@ -30,7 +30,7 @@ fn ask(bench: &mut Bench, user: &str, version: i16, request: KafkaRequest) -> (V
     }
 }
 
-/// A cluster in which each user may change 2 partitions per second, and 22 in a burst.
+/// Creates a cluster in which each user may create or delete 2 partitions per second, with a burst of 22.
 fn bench() -> Bench {
     let mut bench = Bench::with_broker();
     let entity = vec![EntityData { entity_type: "user".into(), entity_name: None }];

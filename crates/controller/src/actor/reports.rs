@@ -19,7 +19,7 @@ use crate::heartbeat::Heartbeat;
 const GENERATIONS_INTERVAL: Duration = Duration::from_secs(10);
 /// How often a leaderless partition's election is retried after all `ELECTION_TIMEOUTS` have passed.
 const ELECTION_INTERVAL: Duration = Duration::from_secs(300);
-/// The maximum number of partitions in one election request, so that other requests are decided in between.
+/// The maximum number of partitions in one `ElectLeaderless` request, so that elections cannot delay other requests.
 const MAX_ELECTIONS: usize = 2000;
 
 #[derive(Debug, Default)]
@@ -50,8 +50,8 @@ impl Reports {
         self.elections.first().map(|(due, _)| *due)
     }
 
-    /// Makes the elections of all leaderless partitions due now, because queued election requests may have been
-    /// dropped.
+    /// Makes the elections of all leaderless partitions due now. Called on activation, because deactivating the
+    /// controller drops its queued election requests.
     pub(super) fn repeat_elections(&mut self, now: MonotonicTime) {
         self.elections = self.received.partitions.keys().map(|at| (now, *at)).collect();
         for (_, at) in &self.elections {
@@ -127,8 +127,8 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        // Queue these requests directly. `request_internally` would drop one as a duplicate if an equal request is
-        // waiting to be committed, even though that request did not see the newest reports.
+        // Bypass the deduplication of `request_internally`. An equal request may still await its commit, but it was
+        // decided without the newest log reports.
         for partitions in self.reports.take_due(now, &self.applied).chunks(MAX_ELECTIONS) {
             self.urgent.push_back(Internal::ElectLeaderless(partitions.to_vec()));
         }

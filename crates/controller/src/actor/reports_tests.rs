@@ -6,7 +6,7 @@ use super::tests::{Bench, create_on, register};
 use crate::decide::Request;
 use crate::heartbeat::{Heartbeat, SessionEvent, StreamId};
 
-/// Brokers 1 and 2 have restarted with a partition that both may lead, and have not sent a heartbeat yet.
+/// Creates a leaderless partition whose replicas, brokers 1 and 2, are both fenced and both eligible to lead.
 fn after_outage() -> (Bench, TopicIdPartition) {
     let mut bench = Bench::with_broker();
     bench.ask(register(2));

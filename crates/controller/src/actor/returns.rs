@@ -6,8 +6,8 @@ use std::time::Duration;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerId, MonotonicTime};
 
-/// How long a broker counts as recently returned, because clients may still be backing off from reconnecting to it.
-/// This is the default `reconnect.backoff.max.ms` of librdkafka.
+/// How long a broker counts as recently returned, so that elections avoid it while clients may still be in their
+/// reconnect backoff. The value is the default `reconnect.backoff.max.ms` of librdkafka.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
 /// Tracks when brokers were fenced and unfenced. Every controller derives this from the metadata images, so the

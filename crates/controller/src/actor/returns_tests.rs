@@ -39,7 +39,7 @@ fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
     };
     bench.ask(Request::AlterPartition(alter));
     bench.commit_all();
-    // Only time passes; there are no other events.
+    // From here on the actor gets only heartbeats and ticks, so the rebalance timer must move the leadership.
     let back_at = bench.now;
     while bench.now < back_at + 10_500 {
         let early = bench.now < back_at + 9_900;

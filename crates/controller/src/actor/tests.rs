@@ -19,7 +19,7 @@ pub(super) struct Bench {
     pub(super) actor: Actor<StdRng>,
     pub(super) log: MetadataImage,
     pub(super) now: u64,
-    /// Whether the test runs each pending decision itself. Otherwise decisions complete immediately.
+    /// If set, the test runs each decision with `decide` and `finish`. Otherwise decisions complete immediately.
     pub(super) holds_decisions: bool,
     pub(super) open: Vec<(ProposalId, MetadataEntry)>,
     replies: Vec<(u64, Result<Reply, NotDecided>, u64)>,
@@ -62,7 +62,7 @@ impl Bench {
         bench
     }
 
-    /// The heartbeat of a healthy broker.
+    /// Builds a heartbeat of a healthy broker that has applied all metadata.
     pub(super) fn beat(&self, broker: i32) -> Heartbeat {
         Heartbeat {
             sender: self.reference(broker),
@@ -169,7 +169,7 @@ impl Bench {
         entry
     }
 
-    /// Another controller becomes active.
+    /// Appends an `Activate` record of controller 2 to the log, without notifying the actor.
     fn activate_other(&mut self) {
         let entry = MetadataEntry { base_version: 0, records: decide::activate(BrokerId(2), None) };
         assert_eq!(self.log.replay(&entry), EntryOutcome::Applied);
@@ -244,7 +244,7 @@ fn nothing_is_decided_before_the_activation_is_applied() {
     assert!(bench.open.is_empty() && !bench.actor.is_active());
     bench.tell_image();
     assert!(bench.actor.is_active());
-    // The cluster is formed first; the registration is decided on top of that, in the next entry.
+    // The first entry forms the cluster. The waiting registration goes into the next entry.
     assert_eq!(bench.open.len(), 1);
     assert!(matches!(bench.open[0].1.records[0], MetadataRecord::FormCluster { .. }));
     assert!(bench.has_no_reply(waiting));
@@ -260,7 +260,7 @@ fn an_error_waits_for_the_commit_that_it_depends_on() {
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
     let other = bench.ask(create(&bench, "b"));
-    // The error depends on the in-flight entry, so the reply waits for that entry.
+    // The second request fails only if the first one commits, so its error is held back until then.
     assert_eq!(bench.open.len(), 1);
     assert!(bench.has_no_reply(first) && bench.has_no_reply(again) && bench.has_no_reply(other));
     bench.commit();
@@ -291,7 +291,7 @@ fn a_stale_entry_fails_all_dependent_requests_as_not_done() {
     let mut bench = Bench::with_broker();
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
-    // Another controller was active in between: the entry changes nothing.
+    // Another controller becomes active before the entry is appended, which makes the entry stale.
     bench.activate_other();
     let (proposal, outcome) = bench.append();
     assert_eq!(outcome, ProposalOutcome::Stale);

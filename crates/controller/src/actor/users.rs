@@ -18,7 +18,7 @@ pub(super) struct TokenClock {
 }
 
 impl<R: Rng> Actor<R> {
-    /// Sets the wall-clock time that the next steps use to expire delegation tokens and deleted topics.
+    /// Sets the wall-clock time against which the expiry of delegation tokens and deleted topics is checked.
     pub fn set_wall_time(&mut self, wall_time: WallTime) {
         self.token_clock.wall_time = wall_time;
     }
@@ -28,8 +28,8 @@ impl<R: Rng> Actor<R> {
         self.token_clock.is_expiry_suspended = is_suspended;
     }
 
-    /// Adds other controllers' initial users, in case this controller forms the cluster. This
-    /// controller's own credentials take precedence.
+    /// Adds the initial SCRAM users that other controllers were configured with, in case this controller forms the
+    /// cluster. If a user is also configured on this controller, the local credential takes precedence.
     pub fn add_initial_users(&mut self, users: ScramUsers) {
         for (key, credential) in users {
             Arc::make_mut(&mut self.config).settings.initial_users.entry(key).or_insert(credential);

@@ -1,4 +1,4 @@
-//! The first records of a cluster, and the records about its controllers.
+//! Builds the records that form a new cluster, and those that activate and register controllers.
 
 use std::sync::Arc;
 
@@ -16,8 +16,9 @@ pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRec
 /// Returns the records that form a cluster: its ID, feature levels, controllers and initial users, and this node's
 /// `min.insync.replicas`. They go into one entry, so they take effect atomically.
 ///
-/// `raftsman.metadata.version` is normally finalized only if all controllers support it. A cluster that starts secured
-/// finalizes it even if a controller has not responded yet, because users and ACLs are needed immediately.
+/// `raftsman.metadata.version` is normally finalized only if all controllers support it. A cluster with an authorizer
+/// or initial users finalizes it even if a controller has not responded yet, because SCRAM users and ACLs need that
+/// feature immediately.
 pub fn form_cluster(
     settings: &ClusterSettings,
     cluster_id: &Arc<str>,

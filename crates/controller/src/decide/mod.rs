@@ -1,8 +1,8 @@
 //! The active controller's decisions. A decision takes a metadata image and a request, and returns records and a reply.
 //! Decisions do no I/O. The records are applied by `replay` in `raftsman-metadata`.
 //!
-//! Each module uses only those before it: `context` (what a decision reads and writes),
-//! `partitions`, `brokers`, `admin` (requests of Kafka's clients).
+//! The main modules, each of which depends only on the earlier ones, are `context` (what a decision reads and writes),
+//! `partitions`, `brokers` and `admin` (Kafka admin requests).
 //!
 //! A large change is split into entries at points where the image is valid, so that an entry has at most 256 KiB. The
 //! exception is a client's change of one topic, which stays in one entry of up to 6 MiB so that it is atomic.
@@ -44,7 +44,7 @@ pub use request::Request;
 use brokers::{demotion, directories, fencing, generations, producer_ids, registration};
 use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
 
-/// Decides a request. Nothing changes yet; the outcome says what to write.
+/// Decides a request without changing any state. The outcome has the records to write and the reply.
 pub fn decide(context: &DecisionContext<'_>, request: &Request, rng: &mut impl Rng) -> Outcome {
     let done = |decided| Outcome::of(decided, Reply::Done);
     match request {

@@ -12,7 +12,7 @@ pub struct Outcome {
     /// The records of each entry, in order. Empty if nothing changes. The first entry may be merged
     /// with records that were decided on the same version.
     pub entries: Vec<Vec<MetadataRecord>>,
-    /// The reply. It may be sent once these and all earlier records are committed.
+    /// The reply, which may be sent once `entries` and the records of all earlier decisions are committed.
     pub reply: Reply,
 }
 

@@ -1,5 +1,5 @@
-//! Creates and deletes ACLs. All changes of a request go into one entry, so that no node sees an
-//! ALLOW without the DENY that came with it.
+//! Creates and deletes ACLs. All changes of a request go into one metadata log entry, so that no node applies an ALLOW
+//! without a DENY from the same request.
 
 use std::sync::Arc;
 
@@ -94,7 +94,7 @@ fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
 /// Returns an error code and message if the ACLs in `draft` would deny the nodes access to each other. The caller
 /// reports that error for every item of the request.
 fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
-    // The message is short enough that `MAX_ACLS` copies fit into a reply.
+    // Keep the message short: a response may repeat it `MAX_ACLS` times, and must fit into one inter-node message.
     const MESSAGE: &str = "Nodes do not authenticate and would be locked out. No DENY of ClusterAction may match them, and other ACLs \
          of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS --operation ClusterAction \
          --operation Describe --cluster";

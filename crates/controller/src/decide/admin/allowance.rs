@@ -24,7 +24,7 @@ impl Allowance {
         Allowance { balance, is_strict: call.version >= strict_from, has_rejected: false }
     }
 
-    /// Charges all partitions of one topic to the quota. A strict request is rejected if the quota is already exceeded.
+    /// Charges all partitions of one topic to the quota. Fails if `is_strict` is set and the quota is already exceeded.
     pub fn take(&mut self, partitions: usize) -> Result<(), RequestError> {
         let Some(balance) = &mut self.balance else { return Ok(()) };
         if self.is_strict && balance.tokens < 0.0 {

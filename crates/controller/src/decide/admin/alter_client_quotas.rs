@@ -1,4 +1,4 @@
-//! Sets and removes quotas (KIP-546). The changes of one entity are made together or not at all.
+//! Handles AlterClientQuotas, which sets and removes quotas (KIP-546). The changes of one entity are atomic.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -22,9 +22,9 @@ const MAX_BYTES: usize = 1024;
 
 type Change = Result<MetadataRecord, RequestError>;
 
-/// Handles AlterUserScramCredentials, and returns one result per user with that user's first error. A user may have one
-/// change per mechanism. All of a user's changes go into one log entry, so an old password never stays valid alongside
-/// a new one.
+/// Handles AlterUserScramCredentials. The response has one result per user, with that user's first error if there is
+/// any. A request may change each mechanism of a user once. All of a user's changes go into one log entry, so the old
+/// password never stays valid alongside the new password.
 pub(super) fn alter_user_scram_credentials(
     call: &Call<'_>,
     request: &AlterUserScramCredentialsRequest,

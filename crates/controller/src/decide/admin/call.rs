@@ -28,7 +28,7 @@ impl Call<'_> {
         self.context.authorizer.permits(self.context.image, self.caller, operation, resource)
     }
 
-    /// Whether the caller has either permission. A denial is logged only for the second.
+    /// Whether the caller has either permission. If it has neither, only `second` is logged as denied.
     pub(super) fn is_authorized_by_either(
         &self,
         first: (Operation, Resource<'_>),

@@ -30,7 +30,7 @@ pub(super) struct Alteration<'a> {
     pub(super) resource_type: i8,
     pub(super) name: &'a str,
     pub(super) changes: Vec<Change<'a>>,
-    /// Whether settings that are not named return to their defaults.
+    /// Whether `changes` replaces all settings of the resource, as in AlterConfigs. Omitted settings are then reset.
     pub(super) replaces: bool,
 }
 
@@ -123,8 +123,8 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
     })
 }
 
-/// Warns about broker settings that will have no effect, because they are unknown or this release does not use them
-/// yet. An unknown setting is probably a typo, but Kafka accepts it because it may belong to a plugin.
+/// Logs a warning for broker settings that will have no effect, because they are unknown or not implemented yet. An
+/// unknown setting is probably a typo, but is accepted as in Kafka, where it may belong to a plugin.
 fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'a Alteration<'a>>) {
     const MAX_NAMED: usize = 5;
     let of_brokers = alterations.filter(|a| a.resource_type == ConfigResourceType::Broker.code());
@@ -146,7 +146,7 @@ fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'
     }
 }
 
-/// Checks that the settings fit into a log entry.
+/// Checks the size limits of one resource's settings, so that they fit into a metadata log entry.
 pub(super) fn check_size<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), RequestError> {
     let mut bytes = 0;
     for (key, value) in settings {
@@ -187,7 +187,8 @@ fn plan(
     }
     if resource.resource_type == ConfigResourceType::Topic {
         let mut changed = before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key));
-        // Turning tiered storage off deletes the remote records.
+        // A read-only mirror topic rejects changes of the settings that its link copies. It also rejects disabling
+        // tiered storage, which would delete the remote records.
         let [was_tiered, is_tiered] = [&before, &after].map(|it| topic::REMOTE_STORAGE_ENABLE.set_in(it) == Some(true));
         if changed.any(|key| Mirror::follows_setting(key)) || (was_tiered && !is_tiered) {
             check_not_mirrored(image, &resource.name)?;
@@ -249,8 +250,8 @@ pub(super) fn check_tiering(
     Err(rejection(ErrorCode::InvalidConfig, message))
 }
 
-/// Rejects a setting with Kafka's error code: INVALID_REQUEST for settings that Kafka validates on the
-/// broker, and INVALID_CONFIG for those that it validates on the controller.
+/// Converts a validation error to a request error with the code that Kafka uses: INVALID_REQUEST for settings that
+/// Kafka validates on the broker, and INVALID_CONFIG for settings that it validates on the controller.
 fn invalid(resource: &ConfigResource, error: &InvalidConfig) -> RequestError {
     let by_controller = matches!(error, InvalidConfig::ClusterWideOnly(_) | InvalidConfig::MinInsyncReplicasNeeded);
     let code = match resource.resource_type {
@@ -350,7 +351,7 @@ fn apply(
     Ok(())
 }
 
-/// The list setting that an operation appends to or subtracts from.
+/// Looks up the setting that an APPEND or SUBTRACT operation names. Fails unless the setting is a list.
 fn list_setting(resource: &ConfigResource, key: &str, kind: ChangeKind) -> Result<&'static ConfigKey, RequestError> {
     let known = match resource.resource_type {
         ConfigResourceType::Topic => TopicConfig::key(key),
@@ -419,7 +420,8 @@ pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resour
     draft.may_split();
 }
 
-/// The partitions to which the settings of this resource apply, and that satisfy the condition.
+/// Returns the partitions that satisfy `condition`: those of the topic if `resource` is a topic, otherwise those of all
+/// topics.
 fn affected_partitions(
     image: &MetadataImage,
     resource: &ConfigResource,
@@ -432,8 +434,8 @@ fn affected_partitions(
 }
 
 /// Marks a topic's existing remote logs as backups when tiered storage is enabled, so that consumers are not served
-/// from them. A remote log left over from before tiering was disabled may contain records that have been deleted since.
-/// The version is incremented to invalidate any change that a leader has in flight.
+/// from them. A remote log left over from an earlier period of tiering may contain records that have since been
+/// deleted. The remote log's version is incremented to invalidate any change that a leader has in flight.
 fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let at = TopicIdPartition { topic_id: topic.id, partition };
@@ -460,8 +462,8 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
     }
 }
 
-/// Records a weaker durability in the affected partitions. A stronger durability is not recorded,
-/// because it does not protect the records that were acknowledged earlier.
+/// Lowers `PartitionImage::durability` in the affected partitions if the new settings weaken it. The field is never
+/// raised, because a stronger setting does not protect the records that were acknowledged earlier.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
     for (topic, partition) in affected_partitions(draft.image(), resource, |_| true) {
         let Some(before) = topic.partition(partition) else { continue };

@@ -241,9 +241,11 @@ pub(super) fn check_case(context: &DecisionContext<'_>, image: &MetadataImage, n
     Err(rejection(ErrorCode::InvalidTopicException, message))
 }
 
-/// Returns an existing topic name that differs from `name` only in dots and underscores. The two topics would have the
-/// same metric names. The spellings are built word by word, and a partial spelling is dropped as soon as no existing
-/// name starts with it.
+/// Returns an existing topic name that differs from `name` only in dots versus underscores. Two such topics would have
+/// the same metric names.
+///
+/// The search splits `name` at dots and underscores, and rejoins the parts with both separators. It drops a candidate
+/// prefix as soon as no existing topic name starts with it.
 fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
     let begins_a_name = |start: &String| {
         let mut from_there = image.topic_ids.range::<_, str>((Bound::Included(start.as_str()), Bound::Unbounded));

@@ -168,12 +168,12 @@ pub(in crate::decide) fn remove_expired_tokens(context: &DecisionContext<'_>) ->
 }
 
 /// Returns the calling user, or an error if the caller may not make token requests. The node that received the request
-/// has already checked that its listener allows them.
+/// has already checked that the client's listener allows token requests.
 fn requester<'a>(call: &Call<'a>) -> Result<&'a str, ErrorCode> {
     call.caller.token_requester().ok_or(ErrorCode::DelegationTokenRequestNotAllowed)
 }
 
-/// The secret key for tokens. Fails if tokens are disabled, or if the metadata version does not support them.
+/// Returns the secret key for tokens. Fails if tokens are disabled, or if `raftsman.metadata.version` is too low.
 fn key<'a>(call: &Call<'a>) -> Result<&'a TokenKey, ErrorCode> {
     let key = call.context.settings.tokens.key.as_ref().ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
     let any_token = MetadataRecord::SetDelegationToken(Arc::default());
@@ -218,7 +218,7 @@ fn build_decision(call: &Call<'_>, changed: Result<(MetadataRecord, WallTime), E
     }
 }
 
-/// Returns the requested period, capped at the limit. A request for zero or less gets the limit.
+/// Returns `asked_ms` capped at `limit_ms`, or `limit_ms` if `asked_ms` is zero or negative.
 fn at_most(asked_ms: i64, limit_ms: i64) -> i64 {
     if asked_ms > 0 { asked_ms.min(limit_ms) } else { limit_ms }
 }

@@ -110,8 +110,8 @@ fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a A
 }
 
 fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: Option<Str>) -> DeletableTopicResult {
-    // Whatever the error, only a client that may describe a topic learns its name or id. A client that
-    // may not delete the topic never learns the id.
+    // An error response adds the topic's name or id only if the client may describe the topic. If the client is not
+    // authorized to delete a topic that it named, the response never adds the id.
     let may_describe = |name| {
         call.permits(Operation::Delete, Resource::Cluster) || call.permits(Operation::Describe, Resource::Topic(name))
     };

@@ -15,12 +15,12 @@ use crate::decide::partitions::election::{Election, Target};
 /// From this version on the response has an error code for the whole request.
 const TOP_LEVEL_ERROR_FROM: i16 = 1;
 
-/// Which replica the administrator wants as leader.
+/// The election type of an ElectLeaders request.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ElectionType {
-    /// The first replica, if it is in sync.
+    /// Elect the preferred replica (the first in the assignment), if it is in sync.
     Preferred,
-    /// Any live replica of a partition without a leader, even if acknowledged records are lost.
+    /// Elect any live replica of a leaderless partition, even if acknowledged records are lost.
     Unclean,
 }
 
@@ -128,7 +128,7 @@ fn elect(
     }
 }
 
-/// Sets the same error for the whole request and for each named partition.
+/// Rejects the request, with `code` as the top-level error and as the error of each requested partition.
 fn rejected(
     call: &Call<'_>,
     request: &ElectLeadersRequest,

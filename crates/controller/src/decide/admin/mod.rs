@@ -1,5 +1,5 @@
-//! Decisions on the Kafka requests that change the metadata and that brokers forward. Each API has
-//! a line in the table below and its own file.
+//! Handles the Kafka admin requests that change the metadata, which brokers forward to the controller. Each API has a
+//! row in the `apis!` table below.
 
 mod acls;
 mod allowance;

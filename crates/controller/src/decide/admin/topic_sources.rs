@@ -23,8 +23,8 @@ use crate::decide::partitions::deleted;
 /// The limit for a restored partition's leader epoch. A billion more elections fit before the epoch overflows.
 const MAX_FIRST_LEADER_EPOCH: i32 = 1 << 30;
 
-/// Returns the source that a requested topic's configs name: a backup or a deleted topic. `None` for an ordinary new
-/// topic.
+/// Parses the `raftsman.source.*` configs of a requested topic, which name a backup or a deleted topic. Returns `None`
+/// for an ordinary new topic.
 pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, RequestError> {
     let entries = topic.configs.iter().map(|entry| (&*entry.name, entry.value.as_deref().unwrap_or_default()));
     TopicSource::from_entries(entries).map_err(invalid)
@@ -158,7 +158,7 @@ fn restore(draft: &mut Draft, name: &str, restored: &RestoredTopic, plan: Plan) 
     for ((partition, replicas), source) in (0..).zip(plan.replicas).zip(&restored.partitions) {
         let mut state = first_state(draft.image(), name, replicas);
         state.leader_epoch = source.leader_epoch;
-        // Only the leader downloads the records, so no other replica may take over before it is in sync.
+        // Start with only the leader in the ISR, because only the leader downloads the restored records.
         if source.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Restoring) {
             state.isr.truncate(1);
         }

@@ -1,4 +1,4 @@
-//! Demotes slow brokers: moves their leaderships, and removes them from the ISRs that can spare them.
+//! Demotes slow brokers: moves their leaderships away, and removes them from ISRs that have enough other members.
 
 use raftsman_metadata::{Demotion, MetadataImage, MetadataRecord, PartitionImage, features};
 use raftsman_types::BrokerId;
@@ -68,12 +68,12 @@ fn is_other_stopping(context: &DecisionContext<'_>, id: BrokerId) -> bool {
     others.any(|other| context.image.is_active(*other) && (context.is_stopping)(*other))
 }
 
-/// Moves leaderships off a demoted broker and removes it from the ISRs that can spare it. Changes at
-/// most `MAX_LEADER_MOVES_PER_STEP` partitions, and `enforce` handles the rest later.
+/// Moves leaderships off a demoted broker, and removes it from each ISR that has enough other members. One call changes
+/// at most `MAX_LEADER_MOVES_PER_STEP` partitions. Later calls from `enforce` change the rest.
 fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId) {
     let image = draft.image().clone();
-    // Do not move leaderships to a broker that has just returned. Clients may not reconnect to it yet, which is worse
-    // than a slow leader.
+    // Do not move leaderships to a broker that has just returned. Clients may still be in their reconnect backoff, and
+    // an unreachable leader is worse than a slow leader.
     let may_take_over = |other: BrokerId| {
         image.is_active(other)
             && !image.is_demoted(other)

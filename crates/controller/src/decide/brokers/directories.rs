@@ -28,8 +28,8 @@ pub struct DirectoryAssignment {
 /// Handles the failure of a broker's log directories: removes their replicas from the ISR and ELR, and marks the
 /// directories offline in the broker's registration.
 ///
-/// Such a replica can still be the last known leader (KIP-966), because a failed directory often works again after a
-/// restart. Otherwise a partition whose other replicas are gone could never get a leader again.
+/// A replica in a failed directory can still be the last known leader (KIP-966), because such a directory often works
+/// again after a restart. Without this rule, a partition whose other replicas are gone would stay leaderless forever.
 pub(in crate::decide) fn offline(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -87,7 +87,8 @@ pub(in crate::decide) fn assign(
                 false => before.as_ref().clone(),
             };
             if is_in_missing_directory(context.image, before, id) {
-                // The replica in the new directory is not the copy that last led the partition.
+                // The replica's old directory is missing, so the reported replica is a new copy. It must not be elected
+                // as the last known leader.
                 after.last_known_leader.take_if(|leader| *leader == id);
             }
             if let Some(recorded) = after.directories.get_mut(index) {
@@ -99,8 +100,8 @@ pub(in crate::decide) fn assign(
             }
         }
     }
-    // Retry the elections of leaderless partitions. This broker may be their last leader, and can lead again once its
-    // replica is known not to be in a failed directory.
+    // Retry the elections of leaderless partitions. This broker may be their last known leader, and can be elected now
+    // that its replica is known to be in an online directory.
     if context.image.broker(id).is_some_and(|broker| !broker.offline_directories.is_empty()) {
         let is_placed =
             |p: &PartitionImage| directory_of(p, id).is_some_and(|directory| directory != DirectoryId::ZERO);
@@ -110,7 +111,7 @@ pub(in crate::decide) fn assign(
     Ok(draft.finish(()))
 }
 
-/// Returns the partition's state after removing from the ISR and ELR a replica that its broker cannot access.
+/// Removes a replica that its broker cannot access from the ISR and ELR, and returns the partition's new state.
 fn withdraw_replica(
     context: &DecisionContext<'_>,
     draft: &Draft,

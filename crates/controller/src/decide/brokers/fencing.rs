@@ -23,9 +23,9 @@ pub(in crate::decide) fn fence(
     )
 }
 
-/// Handles a live broker whose disk has stalled. The broker is fenced only if a partition that it blocks has enough
-/// other in-sync replicas to continue. Without such a partition, fencing would not help. The check also keeps three
-/// nodes that share one busy disk from all being fenced.
+/// Fences a live broker whose disk has stalled, but only if at least one of its partitions has `min.insync.replicas`
+/// other in-sync replicas. Otherwise fencing would unblock no partition. The condition also prevents fencing all
+/// brokers when they share one busy disk.
 pub(in crate::decide) fn fence_stalled(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -41,9 +41,11 @@ pub(in crate::decide) fn fence_stalled(
     if helps { fence(context, broker) } else { Ok(Decision::unchanged(())) }
 }
 
-/// Performs the next step of a broker's controlled shutdown, while the broker still serves requests. The last step
-/// changes the partitions as fencing does. If many partitions are affected, earlier steps move the leaderships in
-/// batches, because a partition is unavailable until its new leader has applied the whole step.
+/// Performs the next step of a broker's controlled shutdown, while the broker still serves requests. If the broker is
+/// in many ISRs, the first steps move its leaderships in batches. The last step removes it from all ISRs, as fencing
+/// does.
+///
+/// Batching shortens the outage, because a partition is unavailable until its new leader has applied the whole step.
 pub(in crate::decide) fn controlled_shutdown(
     context: &DecisionContext<'_>,
     broker: BrokerReference,

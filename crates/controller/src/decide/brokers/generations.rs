@@ -9,8 +9,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::registration::RegisterBroker;
 use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
 
-/// The maximum number of a broker's former log directories whose generations stay in the metadata. The generation
-/// reveals whether a directory that comes back is an outdated copy.
+/// The maximum number of a broker's former log directories whose generations stay in the metadata. The generations are
+/// kept to detect whether a directory that comes back is an outdated copy.
 const MAX_ABSENT_DIRECTORIES: usize = 64;
 
 /// The highest generations that a broker's directories are known to have reached.
@@ -38,7 +38,8 @@ fn record_broker(context: &DecisionContext<'_>, draft: &mut Draft, id: BrokerId)
     let mut generations = remembered(image, context.reports, id);
     let absent = generations.iter().filter(|(directory, _)| !broker.directories.contains(directory));
     let mut absent: Vec<(u64, DirectoryId)> = absent.map(|(directory, generation)| (*generation, *directory)).collect();
-    // Evict the lowest generations first: such a directory was rarely used, like an unmounted mount point.
+    // Evict the lowest generations first. A low generation means that the directory was rarely used, such as one
+    // created on a mount point while its disk was not mounted.
     absent.sort_unstable();
     for (_, directory) in absent.iter().rev().skip(MAX_ABSENT_DIRECTORIES) {
         generations.remove(directory);
@@ -67,7 +68,8 @@ pub fn stale_directories(
         request.clean_shutdown_epoch != BrokerEpoch::NONE && request.clean_shutdown_epoch < previous_start.broker_epoch;
     let is_stale = |(directory, generation): &(&DirectoryId, &u64)| match remembered.get(directory) {
         Some(remembered) => *generation < remembered,
-        // No generation is recorded below metadata level 4. Only an old clean-shutdown marker then reveals a rollback.
+        // Below `raftsman.metadata.version` 4, no generation is recorded. A rollback is then detected only by a
+        // clean-shutdown marker with an old broker epoch.
         None => stopped_earlier && previous_start.directories.contains(directory),
     };
     request.generations.iter().filter(is_stale).map(|(directory, _)| *directory).collect()

@@ -14,13 +14,13 @@ const BLOCK: i32 = 1000;
 
 /// The range from which a cluster's first producer ID is chosen at random.
 ///
-/// It starts above the IDs that Kafka allocates. A log imported from Kafka keeps its producer state, so a new producer
-/// with the same ID could have its batches dropped as duplicates. It ends below 2⁵³, because some clients store IDs as
-/// floating-point numbers.
+/// The range starts above the IDs that Kafka allocates. A log imported from Kafka keeps its producer state, so a new
+/// producer that reused an ID could have its batches dropped as duplicates. The range ends below 2⁵³, because some
+/// clients store IDs as floating-point numbers.
 const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
 
-/// The range of the random gap before each block. Without the gap, metadata restored from a backup
-/// would reallocate IDs that are still in the logs' producer state.
+/// The range for the number of producer IDs that are skipped, at random, before each block. Without this gap, metadata
+/// restored from a backup would reallocate IDs that are still in the logs' producer state.
 const SKIPPED_IDS: Range<i64> = 0..1 << 24;
 
 /// A block of producer ids for one broker.
@@ -55,8 +55,8 @@ pub(in crate::decide) fn allocate(
 }
 
 /// Ensures that future blocks contain no ID below `next_producer_id`, because restored logs still have producer state
-/// for lower IDs. Blocks that brokers already hold stay valid. They start at random IDs, so the probability that one
-/// overlaps a given block of another cluster is below 10⁻¹².
+/// for lower IDs. Blocks that brokers already hold stay valid. Those blocks start at random IDs, so the probability
+/// that such a block overlaps a given block of the backed-up cluster is below 10⁻¹².
 pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> Result<(), RequestError> {
     if next_producer_id > 2 * FIRST_IDS.end {
         return Err(rejection(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));

@@ -27,7 +27,7 @@ const MAX_NAME_BYTES: usize = 1024;
 #[derive(Debug, Clone, PartialEq)]
 pub struct RegisterBroker {
     pub broker: BrokerId,
-    /// Identifies this start of the process.
+    /// A random ID that the broker process chose at startup.
     pub incarnation: IncarnationId,
     pub listeners: Vec<Listener>,
     /// The name of the listener for other brokers.
@@ -70,7 +70,7 @@ enum ReplicaState {
     Unsure,
     /// The replica's directory is missing, and may return.
     Detached,
-    /// The replica's directory is an older copy. The replica is intact, but lacks whatever was written since.
+    /// The replica's directory was restored from an older copy, so the replica lacks the records written since.
     Stale,
     /// The replica is known to lack records.
     Lost,
@@ -189,8 +189,8 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     {
         return invalid(format!("the registration of broker {id} exceeds the size limits"));
     }
-    // Accept a broker that does not list one of Kafka's features at all, by assuming that it supports the finalized
-    // level. See `features::brokers_without`.
+    // If the broker does not list one of Kafka's features at all, assume that it supports the finalized level. Features
+    // that need every broker stay disabled meanwhile: see `features::brokers_without`.
     let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
@@ -200,9 +200,9 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
 
 /// Detects a duplicate `node.id`: returns whether the process that is already registered may still be running.
 ///
-/// A newly active controller may not have had a heartbeat from that process yet. A request with the same listeners then
-/// counts as a restart, because two processes cannot listen on one address. A request with other listeners is rejected
-/// until the session expires.
+/// A newly active controller may not have had a heartbeat from the registered process yet (`Liveness::Unheard`). In
+/// that case a request with the same listeners counts as a restart, because two processes cannot listen on one address.
+/// A request with different listeners is rejected until the old session expires.
 fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, liveness: Liveness) -> bool {
     match liveness {
         Liveness::Lives => true,
@@ -221,9 +221,9 @@ fn adopt_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
     }
 }
 
-/// Removes a registering broker from every ISR, because it starts fenced, and from the ELR of partitions for which it
-/// may lack records. Partitions that it led get another leader, or none until one is available. The leader epoch of
-/// those partitions always increases, so the broker never resumes leading in an old epoch.
+/// Removes a registering broker from every ISR, because it starts fenced. Also removes it from the ELR of each
+/// partition for which it may lack records. The partitions that it led get another leader or become leaderless. Their
+/// leader epoch always increases, so the broker never resumes leading in an old epoch.
 fn withdraw_replicas(
     context: &DecisionContext<'_>,
     draft: &mut Draft,
@@ -254,7 +254,8 @@ fn withdraw_replicas(
         record_directory(&mut after, request, &replica_state);
         let was_awaited = before.holders().contains(&id) || before.last_known_leader == Some(id);
         if matches!(replica_state, ReplicaState::Stale) && was_awaited && after.leader.is_none() {
-            // If no eligible replica returns, the partition recovers by comparing all its replicas.
+            // Mark the partition as recovering: if no eligible replica returns, the election compares all replicas'
+            // logs.
             after.recovery_state = RecoveryState::Recovering;
         }
         let weakest =
@@ -281,9 +282,8 @@ fn withdraw_replicas(
     }
 }
 
-/// Returns the highest durability that the registering broker allows for the topic. This is the broker's
-/// `log.durability`, unless a dynamic setting overrides it. Then the broker imposes no limit, and the result is
-/// `Flushed`.
+/// Returns the upper bound that the registering broker puts on the topic's durability: its own `log.durability`. If a
+/// dynamic setting overrides that value, returns `Flushed`, the strongest level, which imposes no bound.
 fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
     let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
         || image.cluster_setting(node::LOG_DURABILITY).is_some();
@@ -302,7 +302,7 @@ fn replica_state(
     let is_there = |directory: &DirectoryId| request.directories.contains(directory);
     let some_failed = request.offline_directories > 0;
     let directory_is_gone = if known == DirectoryId::ZERO {
-        // The replica's directory is not known. It may be any of those that are gone.
+        // The replica's directory is not recorded, so assume that it is gone if any of the broker's directories is.
         some_failed || present.is_some_and(|present| !known_directories(present).all(is_there))
     } else {
         !is_there(&known)
@@ -311,8 +311,8 @@ fn replica_state(
         return ReplicaState::Lost;
     }
     if directory_is_gone && !some_failed {
-        // A replica in an unknown directory is treated as lost, because the controller could not recognize that
-        // directory if it returned.
+        // A replica whose directory is not recorded is treated as lost, because the controller could not tell whether a
+        // returning directory holds it.
         return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
     }
     if losses.stale.contains(&known) || (known == DirectoryId::ZERO && !losses.stale.is_empty()) {
@@ -336,9 +336,11 @@ fn replica_state(
     }
 }
 
-/// Records which directory holds the broker's replica, if that is certain. The old assignment is kept if the directory
-/// may merely have failed, so that the replica is not recreated elsewhere. It is also kept if the directory is missing
-/// and the partition has no leader, because the replica can lead again if the directory returns.
+/// Updates the replica's entry in `PartitionImage::directories` if the recorded directory is gone. The old entry is
+/// kept in two cases:
+///
+/// - The directory may merely have failed, and the replica must not be recreated elsewhere.
+/// - The partition has no leader, and the replica can lead again if the directory returns.
 fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker, state: &ReplicaState) {
     if request.offline_directories > 0 {
         return;

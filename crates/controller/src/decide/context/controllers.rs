@@ -6,8 +6,8 @@ use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_types::BrokerId;
 
-/// The feature levels that each voter and each reachable learner supports, according to the latest poll. The value is
-/// `None` for a voter that did not respond, and empty for a release that reports no features.
+/// The feature levels that each Raft voter and each reachable learner supports, according to the latest poll. The value
+/// is `None` for a voter that did not respond, and empty for a controller whose release does not report features.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 
@@ -28,8 +28,8 @@ impl Controllers {
         })
     }
 
-    /// The `RegisterController` records for reported features that differ from the image. Empty until
-    /// the metadata version that supports these records is finalized.
+    /// Returns a `RegisterController` record for each controller whose reported features differ from those in the
+    /// image. Returns no records below `raftsman.metadata.version` 1, which introduced the record.
     pub fn registrations(&self, image: &MetadataImage) -> Vec<MetadataRecord> {
         let records = self.0.iter().filter_map(|(id, reported)| {
             let features = reported.as_ref().filter(|reported| image.controllers.get(id) != Some(reported))?;

@@ -23,7 +23,7 @@ pub struct DecisionContext<'a> {
     /// Whether a broker has asked for a controlled shutdown.
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
     pub reports: &'a dyn BrokerReports,
-    /// The client's balance of `controller_mutation_rate`, for a forwarded request. `None` if no quota applies.
+    /// The tokens left in the client's `controller_mutation_rate` quota. `None` if no quota applies to the request.
     pub mutations: Option<Balance>,
 }
 
@@ -32,8 +32,8 @@ pub struct DecisionContext<'a> {
 pub enum Liveness {
     /// The broker's session stream is open and has delivered a heartbeat, so no other process can be this broker.
     Lives,
-    /// The broker has no stream, but its session has not expired. It may have restarted, or may not
-    /// have found this controller yet.
+    /// The broker has no open heartbeat stream, but its session has not expired. It may have restarted, or may not have
+    /// found this controller yet.
     Unheard,
     /// The broker's session has expired, or it has none.
     Gone,

@@ -25,8 +25,8 @@ impl<R> Decision<R> {
 /// that the entry stays within 256 KiB.
 const DRAFT_BYTES: usize = 160 * 1024;
 
-/// The entry size limit that applies instead of `DRAFT_BYTES` to the changes of one topic, which should be atomic. It
-/// stays below the 8 MiB limit of a message between controllers.
+/// The entry size limit within [`Draft::as_one_entry`], which keeps the changes of one topic atomic. The value is below
+/// the 8 MiB limit of a message between controllers.
 const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
 /// Collects the metadata records for one request and groups them into log entries. Each record is also applied to a
@@ -54,7 +54,7 @@ impl Draft {
         }
     }
 
-    /// The image including all records so far.
+    /// Returns the metadata image with all of the draft's records applied.
     pub fn image(&self) -> &MetadataImage {
         &self.image
     }
@@ -74,7 +74,7 @@ impl Draft {
         self.leaderships.get_or_init(count).get(&broker).copied().unwrap_or_default()
     }
 
-    /// Keeps the numbers of leaderships up to date.
+    /// Updates the cached `leaderships` counts if `record` changes a partition's leader.
     fn count_leadership(&mut self, record: &MetadataRecord) {
         let Some(led) = self.leaderships.get_mut() else { return };
         let MetadataRecord::ChangePartition(change) = record else { return };
@@ -90,13 +90,14 @@ impl Draft {
 
     pub fn push(&mut self, record: MetadataRecord) {
         self.count_leadership(&record);
-        // An invalid record stays in the outcome, so that `Outcome::check` rejects the whole outcome.
+        // Ignore a replay error here. The invalid record is kept, so that `Outcome::check` rejects the whole outcome.
         let _ = self.image.try_replay_record(&record);
         self.open_bytes += record.size_bound();
         self.open.push(record);
     }
 
-    /// Starts a new entry if the current entry is full. Call this only where the image is consistent.
+    /// Starts a new log entry if the current entry is full. Call this only where the metadata is consistent, because
+    /// the records before the split may be committed without those after it.
     pub fn may_split(&mut self) {
         if self.open_bytes >= self.split_bytes {
             self.image.close_entry();
@@ -114,8 +115,8 @@ impl Draft {
     }
 
     /// Runs `change` and puts all its records into one log entry, so that a client's change of one topic is atomic,
-    /// even across a controller failover. The records are split only above `TOPIC_BYTES`, which takes a change of over
-    /// 10,000 existing partitions.
+    /// even across a controller failover. The records are split only if they exceed `TOPIC_BYTES`, which happens only
+    /// when more than 10,000 existing partitions change.
     pub fn as_one_entry<T>(&mut self, change: impl FnOnce(&mut Draft) -> T) -> T {
         self.split_bytes = TOPIC_BYTES;
         let result = change(self);

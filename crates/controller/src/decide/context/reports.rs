@@ -19,9 +19,10 @@ pub trait BrokerReports {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReportedLog {
-    /// The broker is not registered, or its version does not report logs.
+    /// The broker is not registered, or runs a release that does not report logs.
     Unsupported,
-    /// The broker has not reported its log yet. It will once it is running and sees that the partition has no leader.
+    /// The broker has not reported its log yet. It reports once it is running and sees that the partition has no
+    /// leader.
     Pending,
     /// The broker has no usable replica.
     Missing,

@@ -9,8 +9,8 @@ use raftsman_sasl::TokenKey;
 pub struct ClusterSettings {
     pub num_partitions: i32,
     pub default_replication_factor: i32,
-    /// `min.insync.replicas`, if the file has it. It becomes a dynamic setting when this node forms
-    /// the cluster, and is ignored afterwards.
+    /// `min.insync.replicas`, if server.properties sets it. The value is stored as a dynamic setting when this node
+    /// forms the cluster, and is ignored afterwards.
     pub min_insync_replicas: Option<i32>,
     pub unclean_leader_election: bool,
     pub auto_leader_rebalance: bool,
@@ -26,10 +26,11 @@ pub struct ClusterSettings {
     pub deleted_topic_retention_ms: i64,
     /// `controller.quota.window.*`.
     pub quota_window: Window,
-    /// The users that a new cluster starts with. They are ignored once it is formed.
+    /// The SCRAM users that a new cluster starts with. They are ignored once the cluster is formed.
     pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
-    /// All of server.properties, by Kafka's keys. Topic settings are validated against these defaults.
+    /// All settings in server.properties, by name. They provide the defaults against which topic settings are
+    /// validated.
     pub file: StaticSettings,
 }
 

@@ -19,7 +19,7 @@ const MAX_EPOCH_RECORDS: usize = 10_000;
 /// A leader's request to change the ISR of its partitions.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlterPartition {
-    /// The leader.
+    /// The broker that sent the request, normally the partitions' leader.
     pub sender: BrokerReference,
     pub partitions: Vec<PartitionIsr>,
 }
@@ -38,8 +38,8 @@ pub struct PartitionIsr {
     /// If set, this is not an ISR change: the sender asks the controller to raise the partition's leader epoch above
     /// this value, the last epoch in the sender's log. Followers may also send such a request.
     pub log_epoch: Option<LeaderEpoch>,
-    /// The intact replica that should lead. A sender whose own replica is corrupt sets this instead of requesting an
-    /// ISR change.
+    /// If set, this is not an ISR change: the sender reports that its own replica is corrupt, and names an intact
+    /// replica that should become or remain the leader.
     pub intact_replica: Option<BrokerId>,
 }
 
@@ -118,7 +118,7 @@ fn alter_one(
     let election = Election {
         context,
         draft,
-        // The leader was checked above. It may keep leading even during its controlled shutdown.
+        // `check_epochs` has verified that the sender is the leader. It may keep leading even in controlled shutdown.
         acceptable: &|id| id == sender.broker,
     };
     let settled = election.change_for(topic, wanted.at.partition, before, &Target { isr, ..Target::default() });
@@ -134,7 +134,7 @@ fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr
     if wanted.leader_epoch < before.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
     }
-    // An epoch above this controller's means that the sender has metadata from a newer controller.
+    // If either epoch is above this controller's value, the sender has newer metadata from another controller.
     if wanted.leader_epoch > before.leader_epoch || wanted.partition_epoch > before.partition_epoch {
         return Err(ErrorCode::NotController);
     }

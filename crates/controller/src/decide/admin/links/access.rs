@@ -1,4 +1,4 @@
-//! Copies the source's ACLs and quotas.
+//! Copies ACLs and quotas from a cluster link's source cluster.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -17,12 +17,12 @@ use rand::Rng;
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::{acls, alter_client_quotas};
 
-/// The length of the ID prefix that marks an ACL as copied by a link: the ACL's ID starts with the same bytes as the
-/// link's ID. A link deletes only the ACLs that have its prefix.
+/// The number of leading bytes that a copied ACL's ID shares with the ID of the link that copied it. A link deletes
+/// only the ACLs whose IDs have this prefix.
 const OWNER_BYTES: usize = 8;
 
-/// The topics that a link has made writable, and the principals that use them. Those applications now run in this
-/// cluster, so revoking their access in the source cluster must not lock them out here.
+/// The topics that a link has made writable, and the principals that have ALLOW ACLs on them. The applications of these
+/// principals now use this cluster, so revoking their access in the source cluster must not lock them out here.
 struct MovedApplications<'a> {
     topics: BTreeSet<Arc<str>>,
     principals: BTreeSet<&'a str>,
@@ -46,8 +46,9 @@ impl<'a> MovedApplications<'a> {
         acl.resource_type == ResourceType::Topic && next.is_some_and(|topic| acl.covers(topic))
     }
 
-    /// Whether the link must not copy a change of this ACL, because it affects a moved application. Changes of
-    /// prefixed, wildcard and non-topic ACLs are held back only if the change `restricts` access.
+    /// Whether the link must not copy the creation or deletion of this ACL, because it affects an application that has
+    /// moved to this cluster. For prefixed, wildcard and non-topic ACLs, this applies only if the change `restricts`
+    /// access.
     fn is_frozen(&self, acl: &Acl, restricts: bool) -> bool {
         match acl.resource_type {
             ResourceType::Topic => {
@@ -105,7 +106,8 @@ impl LinkChange<'_> {
                 permission_type,
             };
             match acls::validate_acl(&creation) {
-                // Cluster ACLs could lock out this cluster's nodes, or hand the cluster to the source's administrators.
+                // Skip ACLs on the cluster resource. They could lock out this cluster's nodes, or give the source's
+                // administrators control of this cluster.
                 Ok(acl) if acl.resource_type == ResourceType::Cluster => {
                     let message = format!(
                         "ACLs on the cluster are not copied: {} {}.",

@@ -35,8 +35,8 @@ impl<'a> LinkChange<'a> {
         LinkChange { call, draft, name: name.into(), link, partition_budget: MAX_PARTITIONS_PER_REQUEST, response }
     }
 
-    /// Returns the next link or mirror epoch. An epoch is at least the metadata version, so a link or topic that is
-    /// recreated under the same name never repeats an epoch.
+    /// Returns the link or mirror epoch that follows `epoch`. The result is at least the next `MetadataImage::version`,
+    /// so a link or topic that is recreated under the same name never repeats an epoch.
     pub fn epoch_after(&self, epoch: i64) -> i64 {
         (epoch + 1).max(self.draft.next_version() as i64)
     }
@@ -68,8 +68,8 @@ impl<'a> LinkChange<'a> {
         Call { caller: &owner, ..*self.call }.permits(operation, resource)
     }
 
-    /// Completes the promotion or failover of a whole link once all its topics are writable. A
-    /// promotion also waits for a final scan for new source topics (`has_all_topics`).
+    /// Completes the promotion or failover of a whole link once all its topics are writable. A promotion also needs
+    /// `has_all_topics`, which means that a final scan of the source cluster has reported all its topics.
     pub fn close_if_done(&mut self, has_all_topics: bool) {
         let closed = match self.link.state {
             LinkState::Promoting if has_all_topics => LinkState::Promoted,
@@ -92,7 +92,7 @@ impl<'a> LinkChange<'a> {
         }
     }
 
-    /// Adds the named topics to the response, or all topics of the link.
+    /// Adds the topics in `names` to the response, or all topics of the link if `names` is empty.
     pub fn report_topics(&mut self, names: &[Str]) {
         let names = BTreeSet::from_iter(names.iter().map(|name| &**name));
         for (topic, mirror) in self.draft.image().mirrors_of(self.link.id) {

@@ -1,4 +1,4 @@
-//! The link commands that users send. A command that is rejected for one topic changes nothing.
+//! Handles the `raftsman link` commands. If a command is rejected for any of its topics, it changes nothing at all.
 
 use std::sync::Arc;
 
@@ -187,9 +187,9 @@ impl LinkChange<'_> {
             }
             (LinkAction::Recopy, _) => authorize(self.call, Operation::Delete, topic)?,
             (LinkAction::Resume, _) if !before.state.is_writable() => {
-                // `resume --force` lets the mirror continue although it has missed source records. A topic named with
-                // `--topic` accepts gaps even if no gap is recorded in the metadata yet, because `describe` can show a
-                // gap before it is recorded.
+                // `resume --force` lets the mirror continue although it has missed source records. For a topic named
+                // with `--topic`, set `accepts_gaps` even if `failures` has no gap yet, because `link describe` can
+                // show a gap before the metadata records it.
                 let is_gap =
                     |it: &CopyFailure| matches!(it, CopyFailure::TombstonesMissed | CopyFailure::SourceExpired);
                 mirror.accepts_gaps = request.force

@@ -1,5 +1,5 @@
-//! The `exclude` command, which adds names to a link's exclusions. An operator uses it to accept that a topic or group
-//! is not copied.
+//! Handles `raftsman link exclude`, which adds topics or groups to those that a link does not copy. With it, an
+//! operator confirms that leaving them out is intended.
 
 use raftsman_metadata::{NamePattern, Operation, features};
 use raftsman_protocol::Str;

@@ -7,8 +7,8 @@ use raftsman_protocol::messages::alter_link::GrownTopic;
 
 use super::change::LinkChange;
 
-/// The maximum number of grown source topics that are stored, which bounds the size of the link's record. Further
-/// topics are reported only while they exist in the source.
+/// The maximum length of `Link::grown_topics`, which bounds the size of the link's record. Topics beyond this limit are
+/// not stored, so the operator is warned about them only while they exist in the source cluster.
 const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {

@@ -1,5 +1,5 @@
-//! Records the link coordinator's progress. An update that is based on an old mirror epoch or leader
-//! epoch is ignored, and the coordinator's next round decides again.
+//! Applies the link coordinator's updates to the state of mirror topics. An update that is based on an old mirror epoch
+//! or leader epoch is ignored. The coordinator computes a new update in its next round.
 
 use raftsman_metadata::{
     CopyFailure, LinkState, MetadataRecord, Mirror, MirrorEnd, NoteKind, PartitionChange, TopicImage,

@@ -37,8 +37,8 @@ impl<'a> LinkChange<'a> {
 
     fn incomplete_promotions(&self, updates: &[&MirrorUpdate]) -> BTreeSet<i64> {
         let image = self.draft.image();
-        // Do not enforce atomic promotions at older feature levels, because a link coordinator of release 0.2 promotes
-        // `_schemas` in a separate, later request.
+        // Below `raftsman.metadata.version` 4, promotions are not atomic, because a link coordinator of release 0.2
+        // promotes `_schemas` in a separate, later request.
         if !features::has_link_accounts(image) {
             return BTreeSet::new();
         }
@@ -52,7 +52,7 @@ impl<'a> LinkChange<'a> {
         incomplete
     }
 
-    /// The topics that share a promotion with one of the chosen topics, and are not chosen themselves.
+    /// Returns the other topics that are being promoted together with any topic in `chosen`.
     fn companions(&self, chosen: &Chosen<'_>) -> Vec<(&'a Arc<TopicImage>, &'a Arc<Mirror>)> {
         let promotions = BTreeSet::from_iter(chosen.iter().filter_map(|(_, mirror)| self.link.promotion_of(mirror)));
         let chosen = BTreeSet::from_iter(chosen.iter().map(|(topic, _)| topic.id));
@@ -63,7 +63,7 @@ impl<'a> LinkChange<'a> {
         topics
     }
 
-    /// Returns the promotion ID that groups the chosen topics, so that they become writable together. Running
+    /// Returns the promotion ID for the topics in `chosen`, which makes them become writable together. Running
     /// promotions that include any of these topics are merged under this ID.
     pub fn join_promotions(&mut self, chosen: &Chosen<'_>) -> i64 {
         if !features::has_link_accounts(self.draft.image()) {
@@ -78,8 +78,8 @@ impl<'a> LinkChange<'a> {
         promotion
     }
 
-    /// Cancels the promotion of every other topic that is being promoted together with a chosen topic. Returns the
-    /// names of those topics.
+    /// Cancels the promotion of every other topic that is being promoted together with a topic in `chosen`. Returns the
+    /// names of those other topics.
     pub fn cancel_promotions(&mut self, chosen: &Chosen<'_>) -> Vec<Str> {
         let mut names = Vec::new();
         for (topic, mirror) in self.companions(chosen).into_iter().filter(|(_, it)| it.state.is_promoting()) {

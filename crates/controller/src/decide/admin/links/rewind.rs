@@ -1,4 +1,4 @@
-//! `rewind`: makes writable topics follow the source again, from where the two clusters diverged.
+//! Handles `raftsman link rewind`, which makes writable topics mirror the source again from the divergence point.
 //!
 //! A promotion or failover stores the topic's log end offsets in the cluster where the topic became writable. Both
 //! clusters have the same records up to the offsets that the latest promotion or failover stored.
@@ -16,7 +16,7 @@ use super::change::{LinkChange, invalid};
 use super::commands::authorize;
 use crate::decide::context::RequestError;
 
-/// The divergence point: where one cluster last stopped copying a topic from the other.
+/// The divergence point of a topic: the offsets at which one cluster last stopped copying it from the other cluster.
 struct Fork {
     ends: Vec<Offset>,
     /// See [`Mirror::complete_at`].
@@ -111,8 +111,8 @@ impl LinkChange<'_> {
 
     fn fork(&self, topic: &TopicImage, mirror: Option<&Mirror>, source: &SourceTopic) -> Option<Fork> {
         let id = TopicId(source.topic_id);
-        // Check that the mirror was copied from this source topic. If a different link made the copy, only an equal,
-        // nonzero topic ID proves that.
+        // Check that the mirror was copied from this source topic. If a different link made the copy, the source topic
+        // IDs must be equal and nonzero.
         let is_copy = |it: &&Mirror| match it.link_id == self.link.id {
             true => it.has_source(id),
             false => it.source_topic_id == id && id != TopicId::ZERO,
@@ -122,8 +122,8 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        // If this topic was already rewound to the source's promotion or failover, then this cluster's divergence point
-        // is the newer one, even if its end offsets are lower.
+        // Both clusters may have a divergence point. Ignore the source's if this topic was already rewound to it,
+        // because this cluster's point is then newer, even if its end offsets are lower.
         let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
         let is_superseded =
             here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);
@@ -150,7 +150,8 @@ impl LinkChange<'_> {
         authorize(self.call, Operation::Delete, &topic.name)?;
         let mut mirror = self.new_mirror(source, Some(topic));
         if let Some(fork) = &fork {
-            // Compaction in the source may have removed tombstones that this cluster has not seen.
+            // If the divergence is older than the source's `delete.retention.ms`, compaction there may have removed
+            // tombstones that this cluster never copied. The topic must then be copied from the start.
             let is_outdated =
                 tombstone_retention_ms(source).is_some_and(|ms| mirror.complete_at.0 - fork.complete_at.0 > ms);
             if !is_outdated {

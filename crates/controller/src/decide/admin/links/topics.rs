@@ -69,11 +69,12 @@ impl LinkChange<'_> {
         self.draft.may_split();
     }
 
-    /// Checks whether a user deleted this link's mirror of `source` after it became writable, in which case the link
-    /// must not recreate it automatically. Returns the record of that deletion.
+    /// Returns the record of a deletion, if a user deleted this link's mirror of `source` after it became writable. The
+    /// link must not recreate such a mirror automatically.
     ///
-    /// A recreated source topic counts as a new topic and yields `None`, unless the old one had records that were never
-    /// copied. Copying the new topic would clear the warning about those records.
+    /// Returns `None` if the source topic has been recreated since, unless the old source topic is in
+    /// `Link::grown_topics`. Copying the new topic would clear the warning that some of the old topic's records were
+    /// never copied.
     pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
         let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
         let has_grown = self.link.grown_topics.contains_key(&*source.name);
@@ -125,8 +126,8 @@ impl LinkChange<'_> {
         );
     }
 
-    /// Creates an empty mirror topic. A `replaced` copy is deleted in the same entry, so that no
-    /// client can take the name in between.
+    /// Creates an empty mirror topic. If `replaced` is set, that topic is deleted in the same log entry, so that no
+    /// client can create a topic with its name in between.
     pub fn create(
         &mut self,
         source: &SourceTopic,
