@@ -1,6 +1,5 @@
-//! How long a consumer group of many members takes to settle, in simulated time. The members behave like Kafka's own
-//! consumers: they send heartbeats as often as they are told, and immediately when they have given up or got
-//! partitions.
+//! Measures how long a large consumer group takes to finish rebalancing, in simulated time. Like Kafka's consumers, the
+//! members send heartbeats at the interval that the coordinator sets, and immediately after their assignment changes.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -21,7 +20,7 @@ const PARTITIONS: i32 = 200;
 const GIVES_UP_MS: u64 = 20;
 /// The time that a consumer needs to fetch its offsets and start reading.
 const STARTS_MS: u64 = 20;
-/// Longer than any wait of a group that has something left to do.
+/// A rebalance counts as finished after this long without a new assignment. No step of a rebalance takes this long.
 const QUIET_MS: u64 = 60_000;
 
 #[derive(Debug, Default)]
@@ -39,12 +38,12 @@ enum Action {
     Die,
 }
 
-/// What a change of the group has cost.
+/// The cost of the rebalance that follows a membership change.
 #[derive(Debug, Default)]
 struct Cost {
-    /// From the last change to the last partition that got an owner.
+    /// The time from the last membership change until the last reassigned partition is read by its new owner.
     settled_ms: u64,
-    /// The longest time that nobody read a partition of a member that had not died.
+    /// The longest time that a partition had no reader. Partitions of crashed members are not counted.
     pause_ms: u64,
     /// The number of partitions that were revoked from a member.
     moved: usize,
@@ -89,7 +88,7 @@ impl Group {
     }
 
     /// Runs the simulation until no partition has got a new owner for `QUIET_MS`. `changed` is the time of the last
-    /// planned change.
+    /// membership change.
     fn settle(&mut self, changed: u64) -> Cost {
         self.cost = Cost::default();
         self.last_start = changed;
@@ -108,7 +107,7 @@ impl Group {
         Cost { settled_ms: self.last_start - changed, ..std::mem::take(&mut self.cost) }
     }
 
-    /// Checks that every partition has one owner, and that the members have equal shares.
+    /// Checks that every partition has one owner, and that the members' partition counts differ by at most one.
     fn check(&self) {
         let alive: Vec<&Consumer> = self.consumers.iter().filter(|consumer| !consumer.is_gone).collect();
         let owned: BTreeSet<i32> = alive.iter().flat_map(|consumer| &consumer.owned).copied().collect();
@@ -192,7 +191,7 @@ impl Group {
     }
 }
 
-/// Members join at about the same time, one dies, one leaves, more come, and some restart one after the other.
+/// Members join at about the same time, one crashes, one leaves, two more join, and then some do a rolling restart.
 #[test]
 fn a_large_group_settles_soon_and_hardly_pauses() {
     let mut group = Group::new();

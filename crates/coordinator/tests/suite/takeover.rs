@@ -23,7 +23,7 @@ fn taken_from(metadata_version: i16) -> MetadataImage {
     MetadataImage { origin: Some(origin), ..MetadataImage::default() }
 }
 
-/// Plays lines of a transcript, and returns the records that they write.
+/// Runs commands in the transcript syntax, and returns the records that the coordinator writes for them.
 fn written<M: Scripted>(bench: &mut BenchOf<M>, lines: &[&str]) -> Vec<M::Record> {
     let seen = lines.iter().map(|line| Line::parse(line)).flat_map(|line| match M::request(&line) {
         Some((version, request)) => bench.ask(line.number("v", version), "c", &request).1,
@@ -53,7 +53,8 @@ fn transactions_have_no_tags_where_kafka_could_not_read_them() {
     for (image, newest) in [(taken_from(KAFKA_3_4), 0), (taken_from(KAFKA_3_5), 1), (upgraded, 1)] {
         let mut bench = BenchOf::<Transactions>::new(TransactionsConfig::default());
         bench.change_topics(image);
-        // A client aborts its transaction by asking for a new epoch, and then ends one with a new epoch.
+        // The client aborts its first transaction with InitProducerId, commits the second with an epoch bump, and
+        // leaves the third open.
         let lines = [
             "init t",
             "id 7",
@@ -79,7 +80,7 @@ fn transactions_have_no_tags_where_kafka_could_not_read_them() {
 fn streams_members_get_kafkas_state_numbers_only_where_no_earlier_release_can_read_them() {
     let mut upgraded = MetadataImage::default();
     upgraded.features.insert(RAFTSMAN_METADATA_VERSION.into(), 1);
-    // Stable, unreleased, unrevoked, and stable again.
+    // The codes of the member states stable, unreleased, unrevoked and stable: in our earlier releases, and in Kafka.
     let (earlier, kafkas) = ([0, 2, 1, 0], [1, 3, 2, 1]);
     for (image, expected) in [(MetadataImage::default(), earlier), (upgraded, kafkas), (taken_from(KAFKA_4_2), kafkas)]
     {
@@ -93,7 +94,7 @@ fn streams_members_get_kafkas_state_numbers_only_where_no_earlier_release_can_re
             "thread g member=a epoch=-2 instance=x",
         ];
         let records = written(&mut bench, &lines).into_iter().map(|record| record.encode().unwrap());
-        // In a current assignment, the state follows the version and two epochs.
+        // Key type 22 is a member's current assignment. In its value, the state follows the version and two epochs.
         let states = records.filter(|(key, _)| key[1] == 22).map(|(_, value)| value.unwrap()[10]);
         assert_eq!(states.collect::<Vec<_>>(), expected);
     }

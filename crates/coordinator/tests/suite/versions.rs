@@ -15,7 +15,7 @@ use raftsman_protocol::messages::streams_group_describe::StreamsGroupDescribeRes
 use raftsman_protocol::{Message, Reader, Writer};
 use raftsman_types::ErrorCode;
 
-/// A stable group `g` of one static member, `i~1`.
+/// Creates a coordinator with a stable group `g` that has one static member, `i~1`.
 fn bench() -> Bench {
     let config = CoordinatorConfig { initial_rebalance_delay: Duration::ZERO, ..CoordinatorConfig::default() };
     let mut bench = Bench::new(config);
@@ -32,7 +32,7 @@ fn ask(bench: &mut Bench, version: i16, line: &str) -> Reply {
     bench.respond(version, "c", &request(line))
 }
 
-/// Writes a message in a version and reads it back.
+/// Checks that `message` can be encoded in `version` and decoded again.
 fn round_trip<M: Message + PartialEq + std::fmt::Debug>(message: &M, version: i16, line: &str) {
     let mut w = Writer::new();
     message.encode(&mut w, version).unwrap_or_else(|e| panic!("{line} in version {version}: {e}; {message:?}"));

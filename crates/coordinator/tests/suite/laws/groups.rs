@@ -109,18 +109,18 @@ fn classic_line() -> impl Strategy<Value = String> {
     })
 }
 
-/// Each generation of a group has one leader.
+/// Checks the invariants of groups, such as that each generation of a group has one leader.
 #[derive(Default)]
 pub struct Leaders {
     leaders: BTreeMap<(Life, i32), String>,
     asked_in: BTreeMap<RequestId, Life>,
     deaths: BTreeMap<String, usize>,
-    /// The result of all records so far, transactions ignored.
+    /// The state that results from replaying every record written so far, even those of uncommitted transactions.
     written: State,
 }
 
-/// A group, and how often it has been deleted. Generations start again after a deletion, and on a
-/// coordinator that loaded no record of the group.
+/// A group id and the number of times that the group was deleted. A group's generation ids restart after a deletion,
+/// and when a coordinator loads no record of the group.
 type Life = (String, usize);
 
 impl Witness<Groups> for Leaders {

@@ -9,12 +9,12 @@ use crate::harness::script::Line;
 use crate::harness::transactions::{producer, request};
 use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
-/// The cases in which our response deliberately differs from Kafka's.
+/// The cases in which our response deliberately differs from Kafka's, as (case, request, our response).
 const DIFFERENCES: [(&str, &str, &str); 5] = [
     // Kafka aborts the open transaction here, although no client was ever given the sender's epoch.
     ("old Ongoing next", "init", "PRODUCER_FENCED"),
     ("new Ongoing next", "init", "PRODUCER_FENCED"),
-    // The transaction may have timed out. Clients recover from this error, and not from INVALID_TXN_STATE.
+    // The transaction may have timed out. Clients recover from PRODUCER_FENCED, but not from INVALID_TXN_STATE.
     ("old TimedOut client", "commit-v5", "PRODUCER_FENCED"),
     ("new TimedOut client", "commit-v5", "PRODUCER_FENCED"),
     ("new CompleteAbort client", "commit-v5", "PRODUCER_FENCED"),
@@ -37,7 +37,7 @@ fn the_responses_are_those_of_kafka() {
     }
 }
 
-/// A coordinator whose markers are written immediately.
+/// A transaction coordinator whose transaction markers are written immediately.
 struct Coordinator(BenchOf<Transactions>);
 
 impl Coordinator {
@@ -67,7 +67,7 @@ impl Coordinator {
         }
     }
 
-    /// Brings the transactional id into a state, and returns the producer that its first client has.
+    /// Brings the transactional id `t` into `state`. Returns the producer id and epoch that its first client received.
     fn prepare(&mut self, bumps: bool, state: &str) -> TransactionalProducer {
         let timeout = if state == "TimedOut" { 300 } else { 60_000 };
         let client = self.ask(&format!("init t timeout={timeout}"), None, 5).1.expect("a producer");

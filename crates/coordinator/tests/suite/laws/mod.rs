@@ -31,11 +31,11 @@ trait TestedMachine: Machine {
     type Witness: Witness<Self>;
 
     fn config() -> Self::Config;
-    /// Requests with their versions. They use few names, so that they interact.
+    /// Generates requests with their API versions. The requests share a few names, so that they affect each other.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
     /// Another broker's response to a call. With `fails`, the call fails at least in part.
     fn respond(call: Self::Call, fails: bool) -> Self::CallResult;
-    /// The metadata that the machine is told first.
+    /// The metadata image that the machine receives before the first step.
     fn image() -> MetadataImage {
         MetadataImage::default()
     }
@@ -92,7 +92,7 @@ struct Trial<M: TestedMachine> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,
     witness: M::Witness,
-    /// The state that another broker replays from the log, and how many entries it has read.
+    /// The state that another broker would replay from the log, and the number of log entries replayed so far.
     replayed: (Stored<M>, usize),
 }
 

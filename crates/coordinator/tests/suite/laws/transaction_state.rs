@@ -32,7 +32,7 @@ impl TestedMachine for Transactions {
     fn respond(call: Call, fails: bool) -> CallResult {
         match call {
             Call::ProducerId(id) if fails => CallResult::ProducerId(id, Err(ErrorCode::CoordinatorNotAvailable)),
-            // Each transactional id always gets the same producer id, even after it was forgotten.
+            // Each transactional id always gets the same producer id, even after the transactional id has expired.
             Call::ProducerId(id) => {
                 let number = i64::from(id.as_bytes()[0] - b's');
                 CallResult::ProducerId(id, Ok(ProducerId(number)))
@@ -88,7 +88,7 @@ pub struct Rules {
     deaths: HashMap<Str, usize>,
 }
 
-/// A transactional id, and how often it was forgotten.
+/// A transactional id and the number of times that it has expired.
 type Life = (Str, usize);
 
 impl Witness<Transactions> for Rules {
@@ -122,7 +122,7 @@ impl Witness<Transactions> for Rules {
 }
 
 impl Rules {
-    /// Checks that no two clients get the same producer.
+    /// Checks that no two clients get the same producer id and epoch.
     fn check_owner(&mut self, request: RequestId, given: TransactionalProducer) {
         let (life, sender) = self.asked[&request].clone();
         if sender == Some(given) {
@@ -152,7 +152,7 @@ impl Rules {
                 (Status::Ongoing, Status::Ending(_)) => last.partitions == next.partitions,
                 (Status::Ending(end), Status::Ended(ended)) => end == ended,
                 (Status::Empty | Status::Ended(_), Status::Empty | Status::Ongoing) => true,
-                // A transaction without records.
+                // A transaction without records can be aborted without ever being `Ongoing`.
                 (Status::Empty | Status::Ended(_), Status::Ended(TransactionEnd::Aborted)) => true,
                 _ => false,
             };
@@ -162,7 +162,7 @@ impl Rules {
     }
 }
 
-/// Sends the request in a line of a transcript.
+/// Parses `line` in the transcript syntax and sends the resulting request.
 fn ask(bench: &mut BenchOf<Transactions>, line: &str) {
     bench.ask(5, "c", &request(&Line::parse(line)).expect("a request"));
 }

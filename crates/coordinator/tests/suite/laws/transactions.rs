@@ -1,4 +1,4 @@
-//! Cases of calls and transactions that the laws do not cover.
+//! Tests of calls to other brokers and of transactional writes, for cases that the property tests do not cover.
 
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
