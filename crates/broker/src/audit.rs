@@ -3,7 +3,8 @@
 use raftsman_metadata::Authorizer;
 use raftsman_types::Caller;
 
-/// Writes an audit line. The change is a log field, so that text supplied by clients is quoted.
+/// Writes an audit log entry. The result of `change` is logged as a `tracing` field rather than in the message, so that
+/// text supplied by clients is quoted.
 pub(crate) fn write(authorizer: &Authorizer, caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
     if authorizer.audits(caller) {
         let change = change();

@@ -63,7 +63,7 @@ impl<S: Node> Context<S> {
         self.run_authorizer(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
     }
 
-    /// Whether the caller has either permission. If the caller has neither, a denial of `second` is logged.
+    /// Whether the caller has at least one of the two permissions. If not, a denial of `second` is logged.
     pub fn is_authorized_by_either(&self, first: (Operation, Resource<'_>), second: (Operation, Resource<'_>)) -> bool {
         self.assert_declared(first.0, first.1.resource_type());
         self.assert_declared(second.0, second.1.resource_type());

@@ -26,7 +26,8 @@ struct Entry {
 }
 
 impl BlockedOffsets {
-    /// The largest timestamp of the batch at `offset`, if a fetch has recently stopped there.
+    /// Returns the max timestamp of the batch at `offset`, if a fetch recently stopped there because the batch was not
+    /// due.
     pub(super) fn timestamp_at(&self, at: TopicIdPartition, offset: Offset, isolation: Isolation) -> Option<i64> {
         let entries = self.0.lock();
         let entry = entries.get(&(at, offset, isolation == Isolation::ReadCommitted))?;
@@ -36,7 +37,7 @@ impl BlockedOffsets {
     pub(super) fn insert(&self, at: TopicIdPartition, offset: Offset, isolation: Isolation, timestamp_ms: i64) {
         let mut entries = self.0.lock();
         if entries.len() >= MAX_ENTRIES {
-            // Consumers that still wait add their entries again with their next fetch.
+            // Clearing is safe: each consumer that is still waiting restores its entry with its next fetch.
             entries.clear();
         }
         let entry = Entry { timestamp_ms, read_at: Instant::now() };

@@ -6,8 +6,8 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use crate::api::Context;
 use raftsman_replica::ReplicaManager;
 
-/// The cluster as shown to a client, with the addresses of the client's listener. Omits leaderships that this broker
-/// may have lost, so that clients are not sent back to a stale leader.
+/// The cluster as shown to a client, with the broker addresses of the client's listener. If this broker may have lost a
+/// partition's leadership, the partition is shown without a leader, so that clients are not sent to a stale leader.
 pub(crate) struct ClusterView<'a> {
     image: &'a MetadataImage,
     listener: Arc<str>,
@@ -35,7 +35,7 @@ impl<'a> ClusterView<'a> {
         }
     }
 
-    /// The brokers that a client can use, with their address on its listener.
+    /// Returns the unfenced brokers, with their addresses on the client's listener.
     pub(crate) fn brokers(&self) -> impl Iterator<Item = (&'a BrokerRegistration, &'a Listener)> + '_ {
         self.image.brokers.values().filter_map(|broker| self.endpoint(broker))
     }
@@ -46,8 +46,9 @@ impl<'a> ClusterView<'a> {
         fenced.filter_map(|broker| Some((&**broker, broker.listener(&self.listener)?)))
     }
 
-    /// The broker that clients should send admin requests to. In order of preference: the broker on the active
-    /// controller's node (so that tools show it), this broker if it can forward requests, or any other broker.
+    /// Returns the broker that clients should send admin requests to. The first choice is the broker on the active
+    /// controller's node, so that tools show that node as the controller. Next come this broker, if it can forward
+    /// requests, and then any other broker.
     pub(crate) fn controller(&self) -> BrokerId {
         let can_forward = |id: &BrokerId| self.in_contact || *id != self.this_broker;
         let able: Vec<BrokerId> = self.brokers().map(|(broker, _)| broker.id).filter(can_forward).collect();
@@ -65,7 +66,7 @@ impl<'a> ClusterView<'a> {
         self.is_alive(broker.id).then_some((broker, listener))
     }
 
-    /// The leader of a partition, if the client can reach it.
+    /// Returns a partition's leader, or an error code if there is no leader that the client can reach.
     pub(crate) fn leader(&self, at: TopicIdPartition, partition: &PartitionImage) -> VisibleLeader {
         let nobody = |error| VisibleLeader { error, id: BrokerId::NONE };
         let is_lost = |leader: BrokerId| leader == self.this_broker && self.replicas.has_lost_leadership(at);
@@ -78,7 +79,7 @@ impl<'a> ClusterView<'a> {
         }
     }
 
-    /// The replicas on brokers that are down or in failed directories.
+    /// Returns the broker ids of the replicas that are on a fenced broker or in a failed log directory.
     pub(crate) fn offline_replicas(&self, partition: &PartitionImage) -> Vec<i32> {
         let is_offline = |(index, id): &(usize, &BrokerId)| {
             let has_failed =

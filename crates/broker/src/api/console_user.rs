@@ -1,14 +1,15 @@
-//! Impersonation: lets the console send requests with its user's permissions. The REST proxy does the same, with its
-//! own client id and list of allowed APIs.
+//! Impersonation: lets the console send requests with its user's permissions. The REST proxy also impersonates its
+//! users, with its own client id and list of allowed APIs.
 //!
 //! The console authenticates as a node, because it does not have its user's private key and does not keep the password.
-//! The console's client id names the user, and includes the incarnation id of the console's broker, which is never sent
-//! to clients. Clients often share the inter-broker listener, so a broker trusts the user name only if the incarnation
-//! id is valid, the principal may act as a node, and the API is one that the console uses. Handlers, logs and metrics
-//! see only [`CLIENT_ID`].
+//! The console's client id names the user, and includes the incarnation id of the console's broker. Incarnation ids are
+//! never sent to clients. Handlers, logs and metrics see only [`CLIENT_ID`].
+//!
+//! Clients often share the inter-broker listener. A broker therefore trusts the user name only if the incarnation id is
+//! valid, the principal has ClusterAction, and the API is one that the console uses.
 //!
 //! A broker that connects without authentication is recognized by its client id, so that the ACLs of anonymous clients
-//! do not apply to the broker. For [`SAMPLING_REQUESTS`], authenticated brokers are recognized in the same way.
+//! do not apply to the broker. For [`SAMPLING_REQUESTS`], authenticated brokers are also recognized by their client id.
 
 use std::net::IpAddr;
 
@@ -63,8 +64,8 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::AlterClientQuotas,
 ];
 
-/// The APIs with which a broker samples offsets for the console's charts. They return no records and change
-/// no offsets, and a broker needs only ClusterAction for them.
+/// The APIs with which a broker samples offsets for the console's charts. A broker needs only the ClusterAction
+/// permission for these APIs, which return no records and change no offsets.
 const SAMPLING_REQUESTS: &[ApiKey] = &[
     ApiKey::Metadata,
     ApiKey::ListOffsets,
@@ -100,7 +101,7 @@ const PROXY_REQUESTS: &[ApiKey] = &[
     ApiKey::OffsetCommit,
 ];
 
-/// The client id with which the REST proxy acts for this caller.
+/// Returns the client id with which the REST proxy impersonates `user`.
 pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
     impersonating_client_id(PROXY_CLIENT_ID, incarnation, user)
 }

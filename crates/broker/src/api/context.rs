@@ -38,7 +38,7 @@ pub struct Context<S = BrokerState> {
 }
 
 impl Context {
-    /// Writes a change that has been made to the audit log.
+    /// Records a completed change in the audit log. `change` returns the description of the change.
     pub(super) fn audit(&self, change: impl FnOnce() -> String) {
         crate::audit::write(self.authorizer(), &self.caller, "changed", change);
     }

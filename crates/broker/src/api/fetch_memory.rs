@@ -5,9 +5,9 @@ use std::time::Duration;
 use raftsman_net::Reservation;
 use tokio::time::Instant;
 
-/// How long a fetch may wait for memory beyond its own deadline. Without the extra time, a client's fetches would keep
-/// timing out and rejoining the back of the queue. The value is longer than it takes to close a stalled connection, and
-/// shorter than the request timeouts of clients.
+/// How long a fetch may wait for response memory beyond its own deadline. Without the extra time, a client's fetches
+/// would keep timing out and losing their place in the queue for memory. The value is longer than the broker takes to
+/// close a stalled connection, and shorter than the request timeouts of clients.
 const GRACE: Duration = Duration::from_secs(8);
 
 /// Waits until memory is reserved and returns true. Returns false on timeout, and the client then gets an empty

@@ -78,8 +78,8 @@ pub(crate) async fn warn_about_old_brokers(ctx: &Context) {
     }
 }
 
-/// Creates a topic if it is missing, and waits for it. After one wait has timed out, later requests
-/// make a single attempt, so that they do not block their connections again and again.
+/// Creates a topic if it is missing, and waits up to `WAIT_TIMEOUT` until it exists. Once a request has timed out,
+/// later requests make only one attempt, so that they do not keep blocking their connections.
 async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<Instant>>) {
     let InternalTopic { name, setting, keeps, replication_factor: wanted } = topic;
     let exists = |image: &Arc<MetadataImage>| image.topic_by_name(name).is_some();

@@ -1,10 +1,12 @@
 //! Delays responses until metadata that this broker has received is visible to request handlers.
 //!
-//! Replicas apply new metadata before request handlers see it, so a replica may briefly reject a request for a
-//! partition that Metadata responses still list. A rejected client refreshes its metadata, so the error is delayed
-//! until that refresh would show the change. Otherwise the client could miss a topic's deletion, and skip records by
-//! reusing its old offsets after the topic is recreated. The client could also be sent back to this broker as the
-//! leader, after which librdkafka does not refresh again for a second.
+//! Replicas apply new metadata before request handlers see it. A replica may therefore briefly reject a request for a
+//! partition that Metadata responses still list. A rejected client refreshes its metadata, so the error response is
+//! delayed until that refresh would show the change. The delay prevents two problems:
+//!
+//! - The client could miss a topic's deletion, and skip records by reusing its old offsets after the topic is
+//!   recreated.
+//! - The refresh could name this broker as the leader again, and librdkafka would not retry the refresh for a second.
 
 use std::time::Duration;
 
@@ -14,8 +16,8 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::{Context, Node};
 
-/// Returns how long a response with this error may wait for new metadata to be published, or `None` if it does not
-/// wait. Publishing usually takes milliseconds.
+/// Returns how long a response with this error may wait until request handlers see the new metadata, or `None` if the
+/// response does not wait. The wait usually takes milliseconds.
 fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     match rejection {
         ErrorCode::UnknownTopicOrPartition => Some(Duration::from_secs(5)),
@@ -24,13 +26,13 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
     }
 }
 
-/// How long a Metadata or describe request waits for a new topic. Applying metadata takes longest when a broker has
-/// just stopped and this one takes over hundreds of partitions.
+/// How long a Metadata or describe request waits for a new topic. The timeout allows for the slowest metadata change:
+/// another broker has just stopped, and this broker takes over hundreds of partitions.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// If this broker has received metadata that creates, deletes or adds partitions to one of `topics`, waits up to
-/// `TOPICS_TIMEOUT` until request handlers can see it. Without this wait, a client might not find a topic that it has
-/// just created through another broker.
+/// Waits up to `TOPICS_TIMEOUT` until request handlers see the metadata that this broker has received, if that metadata
+/// creates, deletes or adds partitions to one of `topics`. Without this wait, a client might not find a topic that it
+/// has just created through another broker.
 pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option<Str>, TopicId)]) {
     let seen = ctx.state.metadata().load();
     let received = ctx.state.metadata().received();

@@ -8,7 +8,7 @@ use crate::metrics::RequestMetrics;
 
 /// The interface shared by brokers and controllers. A handler that needs only this trait can run on either.
 pub trait Node {
-    /// Whether this is a controller's listener.
+    /// Whether the node serves this listener as a controller rather than as a broker.
     fn is_controller(&self) -> bool {
         false
     }

@@ -11,10 +11,10 @@ use crate::schemas::validation::KnownSchemas;
 /// The state shared by all produce requests of one connection.
 #[derive(Default)]
 pub struct ProduceHistory {
-    /// The rejected batches of idempotent producers. In-flight batches that follow a rejected batch get its error,
-    /// rather than OUT_OF_ORDER_SEQUENCE_NUMBER.
+    /// The rejected batches of idempotent producers. An in-flight batch that follows a rejected batch gets the same
+    /// error as the rejected batch, rather than OUT_OF_ORDER_SEQUENCE_NUMBER.
     pub rejected_batches: Mutex<RejectedBatches>,
-    /// Requests that have not appended yet.
+    /// The queue of requests that are waiting to append their batches.
     pub queue: ProduceQueue,
     /// The transactional id and producer id that a coordinator last confirmed as belonging together.
     pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
@@ -23,9 +23,9 @@ pub struct ProduceHistory {
     pub registry_failure: Mutex<Option<(Instant, String)>>,
 }
 
-/// Keeps a connection's appends in request order. Most requests append immediately. If a request yields, or waits for a
-/// transaction coordinator or a schema check, later requests queue behind it. Otherwise their batches would reach the
-/// log with a gap in the sequence numbers.
+/// Keeps a connection's appends in request order, so that batches reach the log without gaps in their sequence numbers.
+/// Most requests append immediately. If a request yields, or waits for a transaction coordinator or a schema check,
+/// later requests queue behind it.
 #[derive(Default)]
 pub struct ProduceQueue {
     length: AtomicUsize,
@@ -38,7 +38,7 @@ pub struct AppendTurn<'a> {
     _place: QueueSlot<'a>,
 }
 
-/// A place in the queue, released on drop so that a cancelled request frees it too.
+/// Counts one request in `ProduceQueue::length`. Decrements the count on drop, even if the request is cancelled.
 struct QueueSlot<'a>(&'a AtomicUsize);
 
 impl ProduceQueue {

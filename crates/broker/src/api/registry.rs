@@ -34,7 +34,7 @@ pub struct Api<S: 'static = BrokerState> {
     pub key: ApiKey,
     pub min_version: i16,
     pub max_version: i16,
-    /// Whether a request may start before earlier ones of this API on the connection are complete.
+    /// Whether a request may start while earlier requests of this API on the same connection are still running.
     pub(super) overlaps: bool,
     /// The permissions that are checked on this node, by the registry or the handler.
     pub(super) permissions: &'static [Right],
@@ -50,16 +50,18 @@ pub(super) struct Call {
     pub(super) correlation_id: i32,
 }
 
-/// Declares an entry of the API table. Requests marked `overlapping` may run concurrently on one connection. `reading`
-/// marks a handler that changes no replicated state, so a panic in it is caught and closes only its connection. Other
-/// handlers catch panics only in their read-only parts, such as the coordinator requests in `Machine::only_reads`.
+/// Declares an entry of the API table. An entry may start with a marker:
+/// - `overlapping`: requests may run concurrently on one connection.
+/// - `reading`: the handler changes no replicated state, so a panic in the handler is caught and closes only the
+///   connection. Other handlers catch panics only in their read-only parts, such as the coordinator requests in
+///   `Machine::only_reads`.
 ///
-/// Every line states the permissions that its request needs:
+/// Every entry states the permissions that its request needs:
 /// - `needs Read Group`: the registry checks this permission on the resource that the request names
-///   ([`Rejectable`]), and calls the handler only if the caller has it.
-/// - `asks [Read Topic, ..]`: the handler checks these, because they depend on the request's items
-///   or come after another check. Debug builds panic if it asks for another permission, and a test fails
-///   unless `tests::rejections` shows a denial for each.
+///   ([`Rejectable`]), and calls the handler only if the caller has the permission.
+/// - `asks [Read Topic, ..]`: the handler checks these permissions, because they depend on the request's items or come
+///   after another check. Debug builds panic if the handler checks an unlisted permission. A test fails unless
+///   `tests::rejections` shows a denial for each listed permission.
 /// - `open`: this node checks no permission.
 /// - `forwarded`: the active controller checks the permissions in its own table, `decide/admin/mod.rs`.
 ///   The controller also checks the requests that a handler forwards.
@@ -299,7 +301,7 @@ impl Call {
         Ok(Reply { frame: Some(quotas.charge_time_later(|| self.encode_frame(key, &*response))?), throttle, memory })
     }
 
-    /// Serves a request if its caller has this permission on the resource that it names.
+    /// Like `serve`, but rejects the request unless the caller may perform `operation` on the request's resource.
     pub(super) fn serve_if<S: Node, R: Rejectable, A: Into<HandlerResponse<R::Response>>>(
         self,
         operation: Operation,
@@ -345,8 +347,8 @@ struct ClientConnection {
     produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
     quotas: ConnectionQuotas,
-    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, the connection stops
-    /// reading ahead, because it is likely to be throttled.
+    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, the connection is
+    /// likely to be throttled, and does not read further requests while earlier requests are running.
     is_near_quota: bool,
 }
 
@@ -443,8 +445,9 @@ impl ConnectionDispatcher for ClientConnection {
         self.prepare(frame, caller, true)
     }
 
-    /// Dispatches a request without applying quotas. Otherwise an unauthenticated client could use up the quotas of any
-    /// client id and fill the table of quota meters, and all authentications would share the quota of `ANONYMOUS`.
+    /// Dispatches a request without applying quotas. With quotas, an unauthenticated client could use up the quota of
+    /// any client id, and could fill the broker's table of quota usage. All SASL exchanges would also share the quota
+    /// of `ANONYMOUS`.
     fn dispatch_before_authentication(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, CloseReason> {
         self.prepare(frame, caller, false)
     }

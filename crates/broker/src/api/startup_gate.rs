@@ -1,9 +1,6 @@
-//! Rejects requests until this broker has joined its cluster. Serving them would show a cluster without topics. Holding
-//! them would keep clients from trying other brokers, possibly for hours if the controller quorum is down.
-//!
-//! A Metadata request for named topics gets LEADER_NOT_AVAILABLE, which every client retries. ApiVersions is served as
-//! usual. Other APIs have no error that all clients retry, so the broker closes the connection and the client tries
-//! another broker.
+//! Rejects requests until this broker has joined its cluster. If the requests were served, clients would see a cluster
+//! without topics. If they were left waiting, clients would not try other brokers, possibly for hours while the
+//! controller quorum is down.
 
 use raftsman_net::Dispatched;
 use raftsman_protocol::ApiKey;

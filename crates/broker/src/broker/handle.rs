@@ -92,7 +92,7 @@ impl BrokerHandle {
         }
     }
 
-    /// Waits until the broker has failed for good, and returns the reason.
+    /// Waits until the broker has a fatal error, and returns the error message.
     pub async fn wait_failed(&self) -> String {
         let mut statuses = self.state.broker_status.status_changes();
         tokio::select! {
@@ -109,7 +109,7 @@ impl BrokerHandle {
     async fn all_directories_failed(&self) -> String {
         let mut changes = self.state.broker_status.offline_directory_changes();
         let is_any_online = || self.state.replicas.directory_states().iter().any(|directory| !directory.is_offline);
-        // The sender is a part of `self.state`, so the channel stays open.
+        // `changed` cannot fail, because `self.state` owns the channel's sender.
         while is_any_online() && changes.changed().await.is_ok() {}
         tokio::time::sleep(FAILURE_REPORT_TIME).await;
         "shutting down, because all log directories have failed: the log lines above say why. Correct the \
@@ -165,8 +165,8 @@ impl BrokerHandle {
         }
     }
 
-    /// Asks the controller to move this broker's leaderships away, and waits until it has. Gives up after a timeout, or
-    /// if no controller is reachable.
+    /// Asks the controller to move this broker's leaderships away, and waits until they have moved. Gives up after
+    /// `CONTROLLED_SHUTDOWN_TIMEOUT`, or if no controller is reachable.
     async fn run_controlled_shutdown(&self) {
         if self.state.broker_status.epoch() == BrokerEpoch::NONE {
             return;
@@ -175,8 +175,9 @@ impl BrokerHandle {
         let replicas = &self.state.replicas;
         let until = Instant::now() + COMMIT_TIMEOUT;
         join_all(replicas.partitions().into_iter().map(|at| replicas.wait_for_acked_commit(at, until))).await;
-        // Advance each log directory's generation, the counter that reveals a restore from an older copy. The
-        // controller records the generations at shutdown. The timeout keeps a stalled disk from delaying the shutdown.
+        // Advance each log directory's generation, a counter that lets the controller detect a directory restored from
+        // an older copy. The controller records the generations at shutdown. The timeout keeps a stalled disk from
+        // delaying the shutdown.
         let replicas = replicas.clone();
         let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
         if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {

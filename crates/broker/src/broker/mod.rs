@@ -40,8 +40,8 @@ pub enum StartError {
 pub struct Broker;
 
 impl Broker {
-    /// Starts a broker on these sockets. Returns once its logs are open, so it blocks while they are recovered. The
-    /// broker then joins the cluster automatically, and accepts connections when the controller has unfenced it: see
+    /// Starts a broker on these sockets. Blocks until the logs are recovered and open. The broker then joins the
+    /// cluster in the background, and serves clients once the controller has unfenced it: see
     /// [`BrokerHandle::wait_ready`].
     ///
     /// # Errors

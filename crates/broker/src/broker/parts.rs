@@ -28,7 +28,8 @@ impl Parts {
         // The sockets close first, so that peers and the controller notice immediately.
         self.opening.abort();
         self.threads.stop();
-        // Stopping this runtime ends the controller session and the metadata stream, which makes the publisher exit.
+        // Stopping the `lifecycle` runtime ends the controller session and the metadata stream. The publisher thread
+        // exits when the stream ends.
         self.lifecycle.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         if self.publisher.join().is_err() {
             tracing::error!("the metadata publisher thread panicked");

@@ -34,9 +34,9 @@ use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager, StreamTimeouts};
 
-/// The maximum number of threads for replication streams, group loading and timers. The broker uses half the
-/// processors, up to this limit, unless `num.replica.fetchers` is higher. The limit is low because a stream's tasks
-/// wake each other for every frame, which is cheapest on one thread.
+/// The maximum number of threads for replication streams, group loading and timers. The broker starts one thread for
+/// every two processors, up to this limit, or more if `num.replica.fetchers` is higher. The limit is low because the
+/// tasks of a replication stream wake each other for every frame, which is cheapest on one thread.
 const MAX_BACKGROUND_THREADS: usize = 4;
 
 /// The maximum number of concurrent blocking disk tasks per runtime. Each task holds a 256 KiB block or a group's log
@@ -280,8 +280,9 @@ async fn accept_when_admitted(
 /// A network thread counts as stuck if it is unresponsive for this long while a disk is stalled.
 const THREAD_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Replaces network threads that are stuck in a disk write. Also publishes new metadata directly, because the publisher
-/// thread may be blocked on the same replica, and leader changes and revoked ACLs must still take effect.
+/// Replaces network threads that are stuck in a disk write. While a write is stuck, also makes new metadata visible to
+/// request handlers, so that leader changes and revoked ACLs still take effect. The `Publisher` thread normally does
+/// that, but it may be blocked on the replica with the stuck write.
 async fn replace_stuck_network_threads(
     mut stuck_writes: watch::Receiver<bool>,
     metadata: MetadataCache,

@@ -38,9 +38,9 @@ impl Credentials for MetadataCredentials {
     }
 }
 
-/// Returns a secret that all nodes share: the lowest directory id of the first broker. That id is random and survives
-/// restarts and disk failures. Only DescribeQuorum reveals the id, and that API requires the same permission as listing
-/// users.
+/// Returns a secret that all nodes share: the lowest log directory id of the broker with the lowest id. A directory id
+/// is random, and survives restarts and disk failures. Only DescribeQuorum reveals directory ids, and that API requires
+/// the same permission as listing users.
 fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
     let broker = image.brokers.values().next()?;
     broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()

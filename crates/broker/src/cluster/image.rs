@@ -65,8 +65,8 @@ impl MetadataCache {
         self.image.subscribe()
     }
 
-    /// Publishes `image` unless a newer image is already published. This normally happens after replicas and
-    /// coordinators have applied the image, but happens earlier while a disk write is stuck.
+    /// Publishes `image` unless a newer image is already published. Normally called after replicas and coordinators
+    /// have applied the image. While a disk write is stuck, it is called without waiting for them.
     pub(crate) fn publish_if_newer(&self, image: Arc<MetadataImage>) {
         let _one_at_a_time = self.publishing.lock();
         let shown = self.load();

@@ -1,11 +1,14 @@
-//! This broker's membership in the cluster. No other module tracks it.
+//! This broker's membership in the cluster. No other module tracks the membership.
 //!
-//! [`BrokerStatus`] has the broker's id, epoch and state; `session` registers it with the active
-//! controller and sends heartbeats; `watch` follows the metadata, and [`Publisher`] passes each
-//! image on: first to the replicas, then to the coordinators, and last to [`MetadataCache`], which
-//! requests read. Replicas and coordinators keep what they are given and never import this module.
-//! The replicas decide whether the broker is in contact with the controllers
-//! ([`ReplicaManager::is_in_contact`]), because leaders depend on that.
+//! - [`BrokerStatus`] has the broker's id, epoch and state.
+//! - `session` registers the broker with the active controller and sends heartbeats.
+//! - `watch` receives the metadata from the controllers.
+//! - [`Publisher`] passes each metadata image to the replicas, then to the coordinators, and last to
+//!   [`MetadataCache`], which request handlers read.
+//!
+//! Replicas and coordinators keep the images that they are given, and never import this module. The replicas decide
+//! whether the broker is in contact with the controllers ([`ReplicaManager::is_in_contact`]), because partition leaders
+//! act on that decision.
 //!
 //! [`ReplicaManager::is_in_contact`]: raftsman_replica::ReplicaManager::is_in_contact
 

@@ -7,8 +7,8 @@ use super::{BrokerStatus, MetadataCache};
 
 /// A part of the broker that reacts to changes of the metadata.
 pub trait MetadataSubscriber: Send + Sync {
-    /// Applies a change. Called from one thread and in order; each delta starts where the last one
-    /// ended. May block.
+    /// Applies a metadata change. Called from one thread, in order: `delta` is the difference between the previous
+    /// call's image and `image`. May block.
     fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>);
 }
 
@@ -25,8 +25,8 @@ impl Publisher {
         Publisher { cache, subscribers }
     }
 
-    /// Publishes images until the sender is gone. This has its own thread, because opening and
-    /// closing logs may take long. Images that arrive meanwhile are applied in one step.
+    /// Publishes images until the `images` channel closes. Runs on its own thread, because opening and closing logs may
+    /// take long. Images that arrive while the thread is busy are applied in one step.
     ///
     /// Publishing starts with the first image that has this process's registration. Earlier images have settings, users
     /// and ACLs that may have been replaced long ago.

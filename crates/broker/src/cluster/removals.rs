@@ -1,5 +1,5 @@
-//! Reports to the controller which data of deleted topics has been removed, from disks and from object storage. A
-//! failed report is retried, because the metadata still shows the removal as outstanding.
+//! Reports to the controller which data of deleted topics has been removed from disks and from object storage. A failed
+//! report is sent again in the next interval, as long as the metadata shows the removal as outstanding.
 
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ const BUCKET_INTERVAL: Duration = Duration::from_secs(2);
 /// The maximum number of replicas in one report.
 const MAX_REPLICAS_PER_REPORT: usize = 10_000;
 
-/// Reports removals until the metadata channel closes. Sleeps while there are no deleted or undeleted topics.
+/// Reports removals until the metadata channel closes. Sleeps while the metadata lists no deleted topics, no topics
+/// restored by an undelete, and no abandoned prefixes in object storage.
 pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &ControllerClient, cache: &MetadataCache) {
     let of_disks = async {
         let mut images = cache.subscribe();

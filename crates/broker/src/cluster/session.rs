@@ -37,19 +37,22 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn wants_fence(&self) -> bool;
     /// The duration of the longest flush since the last call, among flushes that can delay acknowledgements.
     fn take_longest_flush(&self) -> Option<Duration>;
-    /// Whether the controller may compare this broker's delays with other brokers' to detect slow nodes.
+    /// Whether heartbeats should report this broker's flush time and scheduling delay. The controller compares these
+    /// values between brokers to detect slow nodes.
     fn is_comparable(&self) -> bool;
     /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
     /// report them, before it may be unfenced.
     fn has_missing(&self) -> bool;
     /// The replicas that the metadata expects on this broker, but that are missing.
     fn missing(&self) -> MissingReplicas;
-    /// The generation counter of each online log directory, which reveals a restore from an older copy.
+    /// The generation of each online log directory: a counter that lets the controller detect a directory restored from
+    /// an older copy.
     fn generations(&self) -> Generations;
     /// Whether a leader election is waiting for this broker to report the state of its logs.
     fn has_log_reports(&self) -> bool;
     fn take_log_reports(&self) -> Vec<LogReport>;
-    /// Queues the log reports again. Called for each new heartbeat stream, whose controller may not have received them.
+    /// Queues the reports for `take_log_reports` again. Called for each new heartbeat stream, because the stream's
+    /// controller may not have received the earlier reports.
     fn resend_log_reports(&self);
 }
 
@@ -64,9 +67,10 @@ const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 pub(super) struct DuplicateRejections(Option<(Instant, Instant)>);
 
 impl DuplicateRejections {
-    /// Records a rejection, and returns whether another live process evidently has this broker's id. A gap between
-    /// rejections restarts the measurement, because a newly active controller grants a full session even to a dead
-    /// broker.
+    /// Records a rejection, and returns whether the rejections have lasted long enough to prove that another live
+    /// process has this broker's id. A pause of more than a session timeout between rejections restarts the
+    /// measurement. The controller may have changed in the pause, and a new controller grants a full session even to a
+    /// dead broker.
     pub(super) fn proves_duplicate(&mut self, now: Instant, session: Duration) -> bool {
         let first = self.0.filter(|(_, last)| now - *last < RETRY + session).map_or(now, |(first, _)| first);
         self.0 = Some((first, now));
@@ -88,7 +92,7 @@ pub(crate) struct Session {
 }
 
 enum StreamEnd {
-    /// The controller does not know this registration (any more).
+    /// The controller does not know this broker's registration, or no longer accepts its broker epoch.
     RegisterAgain,
     /// Replicas that the metadata expects on this broker are missing.
     ReplicasMissing,
@@ -175,8 +179,8 @@ impl Session {
                 }
                 StreamEnd::ReplicasMissing => {
                     self.broker_status.set_unfenced(false);
-                    // The backoff avoids a busy loop, because an older controller just returns the existing
-                    // registration.
+                    // Back off to avoid a busy loop. An older controller responds to the next RegisterBroker with the
+                    // existing registration, so the replicas may still count as missing.
                     tokio::time::sleep(RETRY).await;
                     return;
                 }
@@ -306,8 +310,8 @@ impl Session {
         Ok(())
     }
 
-    /// Sends a heartbeat, unless replicas that the metadata expects on this broker are missing. A heartbeat could then
-    /// get the broker unfenced before it has reported the loss by registering again.
+    /// Sends a heartbeat, unless replicas that the metadata expects on this broker are missing. The broker has to
+    /// report missing replicas by registering again, and a heartbeat could get it unfenced before that report.
     fn send_heartbeat(
         &self,
         stream: &mut Heartbeats,

@@ -5,8 +5,8 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 use tokio::sync::watch;
 
-/// This broker's identity and status in the cluster. The session with the controller changes it;
-/// all other parts read it.
+/// This broker's identity and status in the cluster. The controller `Session` updates the status, and the rest of the
+/// broker reads it.
 pub struct BrokerStatus {
     pub node_id: BrokerId,
     /// Identifies this start of the process.

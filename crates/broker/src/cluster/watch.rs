@@ -24,9 +24,9 @@ const MAX_UPDATE_BYTES: usize = 16 << 20;
 /// Replicates the cluster metadata to this broker: applies the snapshots and records that a controller streams, and
 /// passes each resulting image to the publisher.
 ///
-/// Any controller can serve the stream, active or not. If the stream ends, the broker resumes from its current version
-/// on the next controller. If the stream lags behind the version in heartbeat responses, the broker switches to the
-/// active controller.
+/// Any controller can serve the stream, active or not. If the stream ends, the broker resumes from its current
+/// `MetadataImage::version` on the next controller. If the stream lags behind the version that the active controller
+/// reports in heartbeat responses, the broker switches to the active controller.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
     broker_status: Arc<BrokerStatus>,
@@ -71,8 +71,8 @@ impl MetadataWatch {
         (watch, images)
     }
 
-    /// Follows the metadata until a record arrives that this version does not understand and must not ignore. Then
-    /// returns the error message with which the broker has to stop.
+    /// Follows the metadata until a fatal error occurs, such as a record that this release does not understand and must
+    /// not ignore. Returns the error message with which the broker has to stop.
     pub(crate) async fn follow(mut self) -> String {
         let mut search = self.controllers.search();
         loop {
@@ -151,7 +151,7 @@ impl MetadataWatch {
     }
 
     async fn apply(&mut self, update: MetadataUpdate) -> Result<(), WatchError> {
-        // An empty `update` is a kind of update that only a newer release knows. Skipping it would be unsafe.
+        // `update.update` is `None` for a kind of update that only a newer release knows. Skipping it would be unsafe.
         match update.update.ok_or(ConvertError::UnknownRecord)? {
             Update::Snapshot(part) => self.take_snapshot_part(SnapshotPart::from_bytes(part)?).await?,
             Update::Batch(batch) => {
@@ -164,7 +164,7 @@ impl MetadataWatch {
             }
         }
         self.offer();
-        // Heartbeats share this thread, and many more updates may have arrived already.
+        // Yield so that heartbeats, which run on this thread, are not delayed by a backlog of updates.
         tokio::task::yield_now().await;
         Ok(())
     }
@@ -203,7 +203,7 @@ fn replay(mut image: MetadataImage, batch: Bytes) -> Result<MetadataImage, Watch
     Ok(image)
 }
 
-/// Builds an image on another thread, because a large change would delay heartbeats on this one.
+/// Runs `build` on a blocking thread, because a large metadata change would delay the heartbeats on the current thread.
 async fn off_thread(
     build: impl FnOnce() -> Result<MetadataImage, WatchError> + Send + 'static,
 ) -> Result<MetadataImage, WatchError> {

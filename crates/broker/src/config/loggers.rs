@@ -12,7 +12,7 @@ pub enum LogLevel {
 }
 
 impl LogLevel {
-    /// All levels, as Kafka's messages list them.
+    /// The names of all levels, in the order in which Kafka's error messages list them.
     pub const NAMES: &str = "DEBUG, ERROR, FATAL, INFO, TRACE, WARN";
 
     pub fn parse(name: &str) -> Option<LogLevel> {
@@ -52,7 +52,7 @@ impl LogLevel {
 
 /// The loggers of the process, whose levels clients can read and change (KIP-412).
 pub trait Loggers: Debug + Send + Sync {
-    /// All loggers with the levels in force.
+    /// Returns all loggers with their effective levels.
     fn levels(&self) -> Vec<(&'static str, LogLevel)>;
 
     /// Sets log levels. `None` resets a logger to its inherited level.

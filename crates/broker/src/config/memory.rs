@@ -10,8 +10,8 @@ pub struct MemoryBudgets {
     pub recent_batches: usize,
     /// The memory for appended batches that have not been written to their segments yet.
     pub pending_appends: usize,
-    /// The flow-control credit (bytes in flight) that replication streams may grant beyond their minimum, summed over
-    /// all streams.
+    /// The total flow-control credit (bytes in flight) that all replication streams together may grant, in addition to
+    /// each stream's minimum credit.
     pub replication: usize,
     /// `log.cleaner.dedupe.buffer.size`.
     pub compaction: usize,

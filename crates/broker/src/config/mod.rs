@@ -47,7 +47,7 @@ pub struct BrokerConfig {
     pub authorizer: Authorizer,
     /// How this node connects to controllers.
     pub controller_security: Security,
-    /// Where controllers listen: `controller.quorum.voters` or `controller.quorum.bootstrap.servers`, host and port.
+    /// The host and port of each controller, from `controller.quorum.voters` or `controller.quorum.bootstrap.servers`.
     pub controller_endpoints: Vec<(String, u16)>,
     /// `log.dirs`. The `server` crate has already formatted these directories, and the broker locks them.
     pub log_dirs: Vec<PathBuf>,
@@ -55,15 +55,15 @@ pub struct BrokerConfig {
     pub mover_threads: Option<usize>,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// Sockets: threads, sizes and limits.
+    /// The network settings: thread count, buffer sizes and connection limits.
     pub network: NetworkConfig,
     /// Consumer groups and `__consumer_offsets`.
     pub groups: GroupConfig,
     pub share: ShareConfig,
     pub transactions: TransactionConfig,
-    /// `broker.session.timeout.ms`; 1000 here (Kafka: 9000).
+    /// `broker.session.timeout.ms`. The default is 1000 (Kafka: 9000).
     pub session_timeout_ms: u64,
-    /// `broker.heartbeat.interval.ms`; 200 here (Kafka: 2000).
+    /// `broker.heartbeat.interval.ms`. The default is 200 (Kafka: 2000).
     pub heartbeat_interval_ms: u64,
     /// `log.cleaner.*`.
     pub cleaner: CleanerConfig,
@@ -79,7 +79,7 @@ pub struct BrokerConfig {
     /// `num.partitions`, for automatically created topics. Unless `server.properties` sets it, the controller's value
     /// applies.
     pub num_partitions: i32,
-    /// `default.replication.factor`, with the same precedence as `num_partitions`.
+    /// `default.replication.factor`. Unless `server.properties` sets it, the controller's value applies.
     pub default_replication_factor: i16,
     /// `min.insync.replicas`. The value is stored in the metadata when the cluster's first broker registers.
     pub min_insync_replicas: i32,
@@ -97,8 +97,8 @@ pub struct BrokerConfig {
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
-    /// Whether `fetchers` is the default value rather than a configured one. Only the default is lowered in a large
-    /// cluster.
+    /// Whether the broker may use fewer streams than `fetchers` in a large cluster. True only if `num.replica.fetchers`
+    /// is not configured.
     pub scales_fetchers: bool,
     /// `num.io.threads`.
     pub io_threads: usize,
@@ -130,8 +130,8 @@ pub struct BrokerConfig {
     /// Every key of `server.properties` as it was given, for DescribeConfigs and for keys that other modules read
     /// themselves.
     pub raw: BTreeMap<String, String>,
-    /// Effective values that differ from the configured or default value, because they depend on the machine, other
-    /// settings or a limit. DescribeConfigs reports them.
+    /// The effective value of each setting that differs from its configured or default value, for DescribeConfigs. The
+    /// difference may be due to the machine, other settings or a limit.
     pub in_force: BTreeMap<&'static str, String>,
     /// Reads and changes the process's log levels.
     pub loggers: Arc<dyn Loggers>,

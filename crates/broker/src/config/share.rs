@@ -42,8 +42,8 @@ pub struct Limit {
 }
 
 impl Limit {
-    /// The group's override or the default. An override is clamped, because the bounds may have changed since it was
-    /// set.
+    /// Returns the group's override `own`, or the default without an override. An override is clamped to `min..=max`,
+    /// because the bounds may have changed since the override was set.
     pub fn of(self, own: Option<i32>) -> i64 {
         own.map_or(self.default, |own| i64::from(own).max(self.min).min(self.max))
     }

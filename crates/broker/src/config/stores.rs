@@ -7,8 +7,8 @@ use raftsman_types::{BrokerId, CollectMap};
 
 /// Validates dynamic changes to the keystores and truststores of a node's listeners before they are applied.
 pub trait Stores: Debug + Send + Sync {
-    /// Validates the keystore and truststore files that `altered`, a result of [`altered_stores`], refers to. Only the
-    /// listeners that have a setting in `named` are checked.
+    /// Validates the keystore and truststore files that the settings in `altered` refer to (see [`altered_stores`]).
+    /// `named` lists the keys that the request changes, and only the listeners of these keys are checked.
     ///
     /// # Errors
     /// The reason why the new stores cannot replace the current stores.

@@ -1,8 +1,9 @@
 //! Encodes the records of one coordinator operation (a state machine step) as batches, for an atomic write if possible.
 //!
-//! A batch is atomic in replication and recovery, so the records go into one batch, compressed if that makes them fit.
-//! Otherwise they are split into several batches. After a failover, the new leader may have only the first few of
-//! those, so state machines write the record that completes a change last.
+//! A batch is atomic in replication and recovery, so the records go into one batch, which is compressed if necessary.
+//! Records that exceed the batch size limit even when compressed are split into several batches. After a failover, the
+//! new leader may have only the first of these batches. State machines therefore write the record that completes a
+//! change last.
 
 use bytes::Bytes;
 use raftsman_coordinator::runtime::{Record, TransactionalProducer};

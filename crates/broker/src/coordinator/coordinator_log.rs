@@ -57,7 +57,8 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
         None
     }
 
-    /// The guard that can suspend the expiry of offsets and transactional IDs.
+    /// Returns the `DeletionGuard`, which suspends the expiry of offsets and transactional ids while deletion is
+    /// unsafe.
     fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         None
     }

@@ -7,14 +7,14 @@ use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
 /// The rate limit window for log lines of one kind. Suppressed lines are summarized when the window ends.
 const WINDOW: Duration = Duration::from_secs(10);
-/// The maximum number of lines of one kind per window: in total, and for one group or transactional id.
+/// The maximum number of log lines of one `Line::kind` per `WINDOW`: in total, and for one group or transactional id.
 const MAX_LINES: u32 = 20;
 const MAX_LINES_PER_NAME: u32 = 3;
 
 /// A log line for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Line {
-    /// The plural label of this kind of line in a summary, such as "rebalances".
+    /// The type of event, as the plural noun that summaries of suppressed lines use, such as "rebalances".
     pub kind: &'static str,
     /// The group or transactional id; empty if there is none.
     pub name: String,

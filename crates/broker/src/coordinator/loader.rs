@@ -19,10 +19,10 @@ use raftsman_replica::{AppendError, FetchError, ReplicaRole};
 const READ_BYTES: usize = 5 << 20;
 /// The pause before a failed load is tried again.
 pub(super) const RETRY: Duration = Duration::from_millis(200);
-/// The timeout of each wait for the log's existing records to be committed before they are loaded.
+/// How long one load attempt waits for the log's existing records to be committed.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
 
-/// Why a partition could not be loaded. Loading is repeated while this broker leads it.
+/// Why a partition could not be loaded. The load is retried as long as this broker leads the partition.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LoadError {
     #[error("this broker does not lead the partition yet")]

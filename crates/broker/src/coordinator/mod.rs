@@ -50,9 +50,9 @@ pub(crate) use transactions::has_partition;
 pub use transactions::{NewProducerId, TransactionOverview, TransactionService};
 pub use verification::Verification;
 
-/// The topic that keeps groups and their offsets.
+/// The internal topic that stores groups and their offsets.
 pub(crate) const OFFSETS_TOPIC: &str = Groups::TOPIC;
-/// The topic that keeps transactions.
+/// The internal topic that stores the state of transactions.
 pub(crate) const TRANSACTIONS_TOPIC: &str = Transactions::TOPIC;
 /// The topic that stores the delivery state of share groups.
 pub(crate) const SHARE_STATE_TOPIC: &str = ShareState::TOPIC;

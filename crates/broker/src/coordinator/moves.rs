@@ -6,8 +6,8 @@ use raftsman_types::BrokerId;
 
 use super::incident_log::Line;
 
-/// Returns the log lines that describe how a metadata delta moves the leadership of a coordinator's topic: one line for
-/// the partitions that move to this broker, and one for those that move away.
+/// Returns log lines that describe the leader changes of a coordinator's `topic` in `delta`: one line for the
+/// partitions that this broker takes over, and one for the partitions that it gives up.
 pub(super) fn describe(topic: &str, delta: &MetadataDelta, this_broker: BrokerId) -> Vec<Line> {
     let leader = |partition: Option<&Arc<PartitionImage>>| partition.and_then(|partition| partition.leader);
     let changed = delta.partitions.iter().filter(|changed| &*changed.topic == topic);

@@ -23,8 +23,8 @@ impl CoordinatorService {
         &self.runtime.metrics
     }
 
-    /// The committed offsets of all groups that this broker coordinates, without waiting for
-    /// anything. Partitions that are being loaded are left out.
+    /// Returns the committed offsets of all groups that this broker coordinates. Does not wait: groups in
+    /// `__consumer_offsets` partitions that are still loading are left out.
     pub fn committed_offsets(&self) -> Vec<CommittedOffset> {
         let mut committed = Vec::new();
         for driver in self.runtime.drivers() {
@@ -43,8 +43,8 @@ impl CoordinatorService {
         committed
     }
 
-    /// The number of groups that this broker coordinates, by type and state. Waits until the last
-    /// changes of groups are committed.
+    /// Returns the number of groups that this broker coordinates, by type and state. Waits until pending group changes
+    /// are committed.
     pub async fn count_groups(&self) -> BTreeMap<(Str, Str), usize> {
         let request_context = RequestContext::this_broker();
         // Send the request to all shards before waiting for any response.
@@ -60,7 +60,8 @@ impl CoordinatorService {
                 Ok(response) => response,
                 Err(receiver) => self.runtime.await_response(self.timeout(&Request::ListGroups), receiver).await,
             };
-            // A shard that is moving or loading is skipped. A later call or its new coordinator counts its groups.
+            // Skip a `__consumer_offsets` partition that is loading or changing its leader. Its groups are counted by a
+            // later call, or by the new leader.
             let Ok(Reply::ListGroups(Ok(groups))) = response else { continue };
             for group in groups {
                 *counts.entry((group.group_type, group.group_state)).or_default() += 1;

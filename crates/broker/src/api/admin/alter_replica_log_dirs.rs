@@ -36,7 +36,7 @@ pub async fn handle(
             };
             asked.iter().map(one).collect()
         };
-        // Moving creates files, so it runs on a blocking thread. The task fails only if the broker is stopping.
+        // `move_replica` creates files, so it runs on a blocking thread. The task fails only if the broker is stopping.
         tokio::task::spawn_blocking(moving).await.unwrap_or_else(|_| vec![ErrorCode::KafkaStorageError; wanted.len()])
     } else {
         vec![ErrorCode::ClusterAuthorizationFailed; wanted.len()]

@@ -15,7 +15,7 @@ const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The CreateTopics version to send. It is the newest version whose response omits the topic configs.
 const CREATE_TOPICS_VERSION: i16 = 4;
 
-/// Creates topics that clients or this broker itself need, and waits until the image contains them. The creation is
+/// Creates topics that clients or this broker need, and waits until the metadata image contains them. The creation is
 /// charged to the caller's quota, but is not rejected if the quota is exceeded. Failures are only logged.
 pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) {
     let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();

@@ -142,7 +142,7 @@ impl<S: Node> Description<'_, S> {
         let layers = self.image.topic_setting_layers(topic, key, Some(config.node_id), &config.raw);
         let is_set = |layer: &&ResolvedConfig| layer.source != ConfigSource::DefaultConfig || key.default.is_some();
         let value = layers.first().filter(is_set).map(ResolvedConfig::topic_value);
-        // As in Kafka, a default is listed as a synonym only if it comes from a broker setting.
+        // As in Kafka, a default value is listed as a synonym only if the topic setting has a broker-level equivalent.
         let named =
             layers.iter().filter(|layer| layer.source != ConfigSource::DefaultConfig || !key.synonyms.is_empty());
         self.entry(Str::from(key.name), Some(key), value, named.collect())
@@ -162,7 +162,7 @@ impl<S: Node> Description<'_, S> {
         Ok(described.collect())
     }
 
-    /// Describes a client metrics subscription. As in Kafka, a subscription that does not exist has the defaults.
+    /// Describes a client metrics subscription. As in Kafka, an unknown subscription is described with default values.
     fn client_metrics(&self, name: &str) -> Result<Vec<Entry>, Outcome> {
         if name.is_empty() {
             return Err(invalid("Client metrics subscription name must not be empty".to_owned()));
@@ -209,7 +209,7 @@ impl<S: Node> Description<'_, S> {
             None => at_start().or_else(|| layers.first().map(|layer| layer.value.clone())),
         };
         let key = key_of(name);
-        // Dynamic-only settings have no default in Kafka.
+        // As in Kafka, a setting that can only be set dynamically has no default among its synonyms.
         let has_default = key.is_none_or(|key| key.update != ConfigUpdate::OnlyRunning);
         let named = layers.iter().filter(|layer| layer.source != ConfigSource::DefaultConfig || has_default);
         self.entry(Str::copy_from(name), key, value, named.collect())

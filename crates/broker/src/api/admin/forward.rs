@@ -25,8 +25,8 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
-    /// Builds the response on this node, when the request was rejected as a whole or an older controller handled it.
-    /// `results` has one result for each item of the request, in request order.
+    /// Builds the response on this node. Used if the whole request was rejected, or if a controller of an older release
+    /// handled it. `results` has one result for each item of the request, in request order.
     fn build_response(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
     /// Returns an error if this node rejects the request itself, or `None` if the request should be forwarded.
@@ -88,7 +88,7 @@ pub(crate) async fn forward<R: Forwarded>(
 /// Sends a request to the active controller, and waits until this broker's metadata contains the change.
 ///
 /// # Errors
-/// The active controller does not support the version, so the client has to ask for versions again.
+/// The active controller does not support `version`. The connection is closed, so the client sends ApiVersions again.
 pub(crate) async fn ask<R: Forwarded>(
     state: &impl Node,
     caller: &Caller,
@@ -133,10 +133,11 @@ pub(super) fn needs_authorizer(
     Ok(is_needed)
 }
 
-/// Sends a request to the active controller. Returns the response and the metadata version that contains the change.
+/// Sends a request to the active controller. Returns the response, and the `MetadataImage::version` from which the
+/// metadata contains the change.
 ///
 /// # Errors
-/// The active controller does not support the version.
+/// The active controller does not support the request's API version.
 pub(in crate::api) async fn ask_controller<R: Forwarded>(
     controller: &ControllerClient,
     caller: &Caller,

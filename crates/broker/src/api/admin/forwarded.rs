@@ -41,8 +41,8 @@ use super::schemas_topic;
 use super::stores::{self, Changes};
 use crate::api::{Context, Node};
 
-/// Builds a listener's API table from its own entries and the entries that brokers and controllers share. CreateTopics
-/// and DeleteTopics are not shared, because controllers lack the oldest versions.
+/// Builds a listener's API table from the given entries and the entries that brokers and controllers share.
+/// CreateTopics and DeleteTopics are not shared, because controllers do not serve the oldest versions of these APIs.
 macro_rules! with_forwarded {
     ($($own:expr,)*) => {
         &[
@@ -97,7 +97,8 @@ impl Forwarded for CreateTopicsRequest {
         self.timeout_ms
     }
 
-    /// Builds a response without partition counts, which tells clients that it has no topic configs either.
+    /// Builds a response without partition counts. Clients take a missing count to mean that the topic's configs are
+    /// missing too.
     fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
         let topics = self.topics.iter().zip(results).map(|(topic, result)| {
             let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();

@@ -1,5 +1,5 @@
-//! IncrementalAlterConfigs (key 44): the controller handles settings, and each broker handles its
-//! own log levels.
+//! IncrementalAlterConfigs (key 44): forwards config changes to the controller, but applies log level changes on this
+//! node.
 
 use raftsman_metadata::ConfigResourceType;
 use raftsman_protocol::messages::incremental_alter_configs::{

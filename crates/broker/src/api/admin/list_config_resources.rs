@@ -21,7 +21,7 @@ const ALL_TYPES: &[ConfigResourceType] = &[
 
 rejectable!(ListConfigResourcesRequest, Cluster, ListConfigResourcesResponse {});
 
-/// Responds from the cached image. Lists all types unless the client names some.
+/// Lists the resources from the cached metadata image. A request without resource types gets resources of all types.
 pub async fn handle(
     ctx: &Context,
     request: ListConfigResourcesRequest,

@@ -30,7 +30,7 @@ pub(super) fn create_topics(request: &CreateTopicsRequest) -> Operation {
     Operation::CreateTopics(pb::CreateTopics { topics: topics.collect(), validate_only: request.validate_only })
 }
 
-/// The topics to delete, in any version of the request.
+/// Returns the topics to delete, from whichever field this version of the request uses.
 pub(super) fn topics_to_delete(request: &DeleteTopicsRequest, version: i16) -> Vec<DeleteTopicState> {
     if version >= TOPIC_IDS_FROM {
         return request.topics.clone();

@@ -1,5 +1,5 @@
-//! ApiVersions (key 18): the APIs, versions and features that this node supports. Computed from the
-//! registry of the listener.
+//! ApiVersions (key 18): the APIs, versions and features that this node supports. The list of APIs comes from the
+//! node's API table.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use raftsman_types::{ErrorCode, StableSort};
 
 use crate::api::{CloseReason, Context, Node};
 
-/// The first version whose response lists features with a minimum level of 0, which older clients reject (KIP-584).
+/// The first version whose response lists features with a minimum level of 0 (KIP-584). Older clients reject such
+/// features.
 const FEATURE_LEVEL_ZERO_FROM: i16 = 4;
 
 /// Responds with the supported APIs and features, or with an error if the client expected another broker or cluster.
@@ -28,7 +29,7 @@ pub async fn handle(
     }
     if version >= 3 {
         let software = [&request.client_software_name, &request.client_software_version].map(|text| Arc::from(&**text));
-        // The connection keeps the software name and version of its first request.
+        // Only the first ApiVersions request of a connection sets the software name and version.
         let _ = ctx.software.set(software.into());
     }
     let cluster_id = ctx.state.cluster_id();

@@ -48,7 +48,7 @@ pub async fn handle(
     })
 }
 
-/// Returns an error response if the client expected brokers at a controller's address, or controllers at a broker's.
+/// Returns an error response if the requested `endpoint_type` is unknown or differs from `own`, this endpoint's type.
 pub(crate) fn check_endpoint_type(request: &DescribeClusterRequest, own: i8) -> Option<DescribeClusterResponse> {
     let name_of = |wanted: i8| ENDPOINT_TYPES.iter().find(|(code, _)| *code == wanted).map(|(_, name)| *name);
     let Some(wanted) = name_of(request.endpoint_type) else {

@@ -14,7 +14,7 @@ use raftsman_types::{ErrorCode, StableSort};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// The maximum length of each list in the response. The counts also include unlisted entries.
+/// The maximum length of each list in the response. The response's `*_count` fields include the omitted entries.
 const MAX_LISTED: usize = 100;
 
 pub async fn handle(

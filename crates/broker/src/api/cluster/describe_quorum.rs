@@ -103,8 +103,8 @@ fn describe(quorum: &DescribeQuorumReply, now_ms: i64) -> DescribedQuorumPartiti
     }
 }
 
-/// Describes a controller's replication progress. Offsets are reported as metadata versions rather than Raft indexes,
-/// because Raft indexes also count entries without metadata.
+/// Describes a controller's replication progress. Its log end offset is reported as a `MetadataImage::version` rather
+/// than a Raft index, because Raft indexes also count entries that do not change the metadata.
 fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {
     let is_active = |member: &QuorumMember| Some(member.node_id) == quorum.active_controller;
     let active = quorum.members.iter().find(|member| is_active(member));
@@ -126,7 +126,7 @@ fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) 
     }
 }
 
-/// The time in milliseconds; 0 if the clock is set before 1970.
+/// The current Unix time in milliseconds, or 0 if the clock is set before 1970.
 fn now_ms() -> i64 {
     WallTime::from(SystemTime::now()).0
 }
@@ -135,8 +135,8 @@ fn version(version: u64) -> i64 {
     i64::try_from(version).unwrap_or(i64::MAX)
 }
 
-/// Returns the leader epoch to report: the metadata version at which the active controller took over. Like an epoch, it
-/// increases with every new leader.
+/// Returns the leader epoch to report: the `MetadataImage::version` at which the active controller took over. Like an
+/// epoch, this number increases with every new leader.
 fn leader_epoch(image: &MetadataImage) -> i32 {
     let active_since = image.controller.map_or(0, |(_, since)| since);
     i32::try_from(active_since).unwrap_or(i32::MAX)

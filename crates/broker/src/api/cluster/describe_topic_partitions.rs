@@ -1,5 +1,5 @@
-//! DescribeTopicPartitions (key 75, KIP-966): partitions with their eligible leader replicas, in
-//! pages.
+//! DescribeTopicPartitions (key 75, KIP-966): describes partitions, including their eligible leader replicas (ELR). The
+//! response is paginated.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;

@@ -41,7 +41,7 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }
-        // The first wait is short, and only gives this broker time to notice a lost leader.
+        // Wake up after `LOSS_DETECTION_WAIT` at first, to check whether this broker has noticed a lost leader by then.
         let next_look = if asked_at.elapsed() < LOSS_DETECTION_WAIT { LOSS_DETECTION_WAIT } else { limit };
         if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();

@@ -27,15 +27,15 @@ pub struct Endpoint {
 }
 
 impl<'a> LeaderHints<'a> {
-    /// Creates an empty set of hints. `wanted` is false if the response version has no field for hints, and then none
-    /// are collected.
+    /// Creates an empty set of hints. Pass `wanted = false` if the response version has no field for hints, so that no
+    /// hints are collected.
     pub fn new(ctx: &'a Context, image: &'a MetadataImage, wanted: bool) -> LeaderHints<'a> {
         let this_broker = ctx.state.config.node_id;
         LeaderHints { image, listener: &ctx.peer.listener, this_broker, wanted, leaders: BTreeMap::new() }
     }
 
-    /// The partition's leader, if the client can be sent to it. This broker is never returned, whatever the metadata
-    /// says, because it has just rejected the client's request.
+    /// Returns the partition's leader and leader epoch, if the leader has an address on the client's listener. Never
+    /// returns this broker, even if the metadata names it as the leader, because it has just rejected the request.
     pub fn leader_of(&mut self, at: TopicIdPartition) -> Option<(BrokerId, LeaderEpoch)> {
         let partition = self.image.partition(at).filter(|_| self.wanted)?;
         let leader = partition.leader.filter(|leader| *leader != self.this_broker)?;

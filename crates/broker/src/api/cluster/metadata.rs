@@ -97,10 +97,11 @@ fn may_create(ctx: &Context, name: &str) -> bool {
     ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
-/// Lists the live brokers, and those that failed within `LISTED_AFTER_LOSS`. If a failed broker were omitted
-/// immediately, librdkafka would remove it while still moving its partitions to new leaders, which stalls those
-/// partitions for almost a second. After a controlled shutdown a broker is omitted immediately, because its leaderships
-/// have already moved.
+/// Lists the live brokers, and those that failed within `LISTED_AFTER_LOSS`.
+///
+/// If a failed broker were omitted immediately, librdkafka would remove the broker while still moving its partitions to
+/// new leaders. That stalls those partitions for almost a second. After a controlled shutdown a broker is omitted
+/// immediately, because its leaderships have already moved.
 fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker> {
     let just_lost = |id| ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS);
     view.brokers()

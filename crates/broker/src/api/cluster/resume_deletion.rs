@@ -1,5 +1,5 @@
-//! ResumeDeletion: lists why data deletion is suspended in the cluster, and lets an operator confirm that it may
-//! resume.
+//! ResumeDeletion: lists the reasons why data deletion is suspended in the cluster, and lets an operator confirm that
+//! deletion may resume.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! GetTelemetrySubscriptions (key 71) and PushTelemetry (key 72): clients ask which of their own
-//! metrics are wanted, and send them (KIP-714).
+//! GetTelemetrySubscriptions (key 71) and PushTelemetry (key 72): a client asks which metrics the broker subscribes to,
+//! and then pushes those metrics (KIP-714).
 
 use std::sync::Arc;
 

@@ -28,7 +28,7 @@ pub async fn handle(
         Ok(results) => {
             VerifyReplicasResponse { replicas: results.into_iter().map(describe).collect(), ..Default::default() }
         }
-        // The task does not run if the broker is stopping.
+        // The blocking task was cancelled, because the broker is stopping.
         Err(_) => VerifyReplicasResponse { error_code: ErrorCode::BrokerNotAvailable.code(), ..Default::default() },
     })
 }

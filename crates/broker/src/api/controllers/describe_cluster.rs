@@ -35,8 +35,8 @@ pub(super) async fn handle(
     };
     let config = ctx.state.config();
     let (controller_id, brokers) = match config.listeners.iter().skip(1).find(|it| it.name == ctx.peer.listener) {
-        // The quorum stores only the addresses of the first listener. On other listeners, this controller lists only
-        // itself, and forwards requests to the active controller.
+        // The quorum stores each controller's address only for the first controller listener. On any other listener,
+        // this controller lists only itself, and forwards the client's requests to the active controller.
         Some(own) => {
             let broker_id = config.node_id.0;
             let host = Str::copy_from(&own.advertised_host);

@@ -25,7 +25,7 @@ impl ControllerNode {
         ControllerNode { config, metadata, controller: OnceLock::new(), requests: RequestMetrics::default() }
     }
 
-    /// Whether this controller has the metadata of a cluster.
+    /// Whether this controller has joined a cluster, which is the case once its metadata has a cluster id.
     pub(super) fn is_in_cluster(&self) -> bool {
         self.metadata.load().cluster_id.is_some()
     }
@@ -48,7 +48,7 @@ impl Node for ControllerNode {
     /// share that runtime, because a controller has one network thread.
     fn controller(&self) -> &ControllerClient {
         self.controller.get_or_init(|| {
-            // The sender is not a broker, so it uses a placeholder identity without a registration.
+            // `ControllerClient` needs a `BrokerStatus`. This node is not a broker, so it passes a placeholder.
             let broker_status =
                 BrokerStatus::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
             let endpoints = self.config.controller_endpoints.clone();

@@ -1,6 +1,6 @@
-//! Applies `delivery.delay.ms` to Fetch requests. Unlike a share group, a consumer has a single position in a
-//! partition, so its fetch ends before the first batch that is not due. Due times come from the batch headers, so
-//! nothing is stored.
+//! Applies `delivery.delay.ms` to Fetch requests. A batch is *due* once its max timestamp plus the delay has passed.
+//! Unlike a share group, a consumer has a single position in a partition, so its fetch ends before the first batch that
+//! is not due. Due times are computed from the batch headers, so nothing is stored.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -13,15 +13,17 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// A read of a delayed topic starts at this size and grows while all batches are due. Otherwise a consumer would read
-/// a megabyte of waiting records for each batch that becomes due.
+/// The size of the first read from a topic with `delivery.delay.ms`. The size grows as long as all batches read are
+/// due. A full-size read would load a megabyte of still delayed records each time one batch becomes due.
 const FIRST_READ_BYTES: usize = 4 << 10;
 const READ_GROWTH: usize = 8;
-/// A waiting fetch checks again after this long, because the wall clock or the topic's delay may have changed.
+/// The longest time that a fetch sleeps before it rechecks a delayed batch. The wall clock or the topic's
+/// `delivery.delay.ms` may change during the sleep.
 const MAX_SLEEP_MS: i64 = 1000;
 const NEVER: i64 = i64::MAX;
 
-/// Reads the due records for one fetch request, and remembers when more become due.
+/// Reads the records whose `delivery.delay.ms` has passed, for one fetch request. Remembers when the next delayed batch
+/// becomes due.
 pub(super) struct DueReader {
     /// Whether records are returned before they are due. Cluster links and the console ask for this, because they copy
     /// or inspect the log.
@@ -48,8 +50,9 @@ impl DueReader {
         }
     }
 
-    /// Returns when the waiting fetch should read again: when the first batch held back since the last call becomes due
-    /// (waiting at most `MAX_SLEEP_MS`), or at `deadline` if that is earlier.
+    /// Returns the time at which a waiting fetch should read again: the earliest due time of the batches held back
+    /// since the last call, but at most `MAX_SLEEP_MS` from now. Returns `deadline` if that is earlier, or if no batch
+    /// was held back.
     pub fn take_wakeup(&self, ctx: &Context, deadline: Instant) -> Instant {
         let due_ms = self.next_due_ms.swap(NEVER, Ordering::Relaxed);
         if due_ms == NEVER {
@@ -121,7 +124,7 @@ fn truncate_to_due(fetched: &mut Fetched, due_until_ms: i64) -> Option<BatchHead
     Some(header)
 }
 
-/// The position and header of the first batch that matches. A chunk has only whole batches.
+/// Returns the position and header of the first batch that `matches` accepts. `chunk` must hold only whole batches.
 pub(super) fn find_batch(chunk: &[u8], matches: impl Fn(&BatchHeader) -> bool) -> Option<(usize, BatchHeader)> {
     let mut position = 0;
     loop {

@@ -1,4 +1,4 @@
-//! Converts records for consumers older than Kafka 0.11, which only know the formats before v2.
+//! Down-converts records for consumers older than Kafka 0.11, which know only the message formats v0 and v1.
 
 use bytes::Bytes;
 use raftsman_log::Transfer;

@@ -164,7 +164,7 @@ async fn list_segments(
     let replicas = ctx.state.replicas.clone();
     let timestamp = asked.timestamp;
     let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, max_offsets));
-    // If the task does not run, the broker is stopping.
+    // The blocking task is cancelled only if the broker is stopping.
     let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
     listed.map_err(|error| error_for_version(0, error.error_code()))
 }

@@ -14,8 +14,8 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context};
 
-/// How long a request waits for epochs that are only in object storage. The client retries the partitions that time
-/// out, and continues with the other partitions meanwhile.
+/// How long a request waits for the lookup of leader epochs that exist only in object storage. The client retries the
+/// partitions that time out, and meanwhile keeps consuming the other partitions.
 const BUCKET_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub async fn handle(

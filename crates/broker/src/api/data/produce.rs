@@ -32,8 +32,8 @@ const STORAGE_ERROR_FROM: i16 = 4;
 const ZSTD_FROM: i16 = 7;
 /// From this version on a response can name the current leader (KIP-951).
 const LEADER_HINTS_FROM: i16 = 10;
-/// How long a request may append before it yields to the other connections of its thread. The limit is a time rather
-/// than a size, because a few kilobytes may decompress to 64 MiB for each partition.
+/// How long a request may spend on appends before it yields to the other connections of its network thread. The limit
+/// is a time rather than a size, because a few kilobytes may decompress to 64 MiB for each partition.
 const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
 /// The parameters that apply to all partitions of a request.
@@ -63,13 +63,14 @@ struct Admitted {
 /// The outcome for one partition of the request.
 struct Append {
     at: TopicIdPartition,
-    /// The header as received; `None` for messages of the formats before v2.
+    /// The batch header as the client sent it, or `None` for the message formats v0 and v1.
     batch: Option<BatchHeader>,
     outcome: Result<Appended, AppendRejection>,
 }
 
 impl Topic {
-    /// The key under which a connection remembers a partition's rejected batches.
+    /// Returns the partition's key in `rejected_batches`, where the connection remembers the batches that were
+    /// rejected.
     fn partition(&self, index: i32) -> (&str, Uuid, i32) {
         (&self.name, self.topic_id, index)
     }
@@ -134,11 +135,12 @@ pub async fn handle(
     Ok(response.into())
 }
 
-/// Waits until the connection's earlier requests have appended, verifies any transactional batches with the
-/// coordinator, and then appends the request's batches.
+/// Waits until the connection's earlier requests have appended their batches. Then verifies any transactional batches
+/// with the transaction coordinator, and appends this request's batches.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
-    // The transaction state is looked up again, because earlier requests may have begun the transaction.
+    // `handle` has already looked up the transaction state, but an earlier request may have begun the transaction
+    // since.
     let mut transactions = Transactions::of(ctx, &request, params.version);
     transactions.ask(ctx, params.version).await;
     append_all(ctx, request.topic_data, params, &transactions, Some(turn)).await
@@ -239,8 +241,8 @@ fn admit(
     Ok(Admitted { appender: ctx.state.replicas.appender(at)?, acks, transaction })
 }
 
-/// Appends a partition's batch. If its sequence number is out of order because an earlier batch on this connection was
-/// rejected, returns that batch's error instead of OUT_OF_ORDER_SEQUENCE_NUMBER.
+/// Appends a partition's batch. If the batch is out of sequence because an earlier batch on this connection was
+/// rejected, returns the earlier batch's error instead of OUT_OF_ORDER_SEQUENCE_NUMBER.
 fn append_in_order(
     ctx: &Context,
     partition: &impl Hash,
@@ -279,7 +281,8 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
         let Ok(appended) = append.outcome else { continue };
         let committed = ctx.state.replicas.await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
         if let Err(error) = committed.await {
-            // The write counts as successful, because `min.insync.replicas` does not apply to acks=1.
+            // This acks=1 write waited only because the broker is stopping. It counts as successful, because
+            // `min.insync.replicas` does not apply to acks=1.
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }

@@ -17,7 +17,7 @@ const TOPIC_IDS_FROM: i16 = 13;
 pub(super) struct AppendRejection {
     pub code: ErrorCode,
     pub message: Option<String>,
-    /// The individual records that are invalid, if any: each one's index, and what is wrong.
+    /// The index and error message of each invalid record in the batch.
     pub records: Vec<(i32, String)>,
 }
 

@@ -1,9 +1,8 @@
 //! Validates the batches of a produce request, and checks their schemas if the topic enables schema validation.
 //!
-//! A batch whose schemas are cached for the connection is checked on the network thread, in the pass that validates it.
-//! Any other batch is checked on a thread that may block, while its request holds back later requests on the
-//! connection. A schema is rejected as unregistered only after checking a registry snapshot that is newer than the
-//! request.
+//! If the connection has cached a batch's schemas, they are checked on the network thread while the batch is validated.
+//! Any other batch gets a *full check* on a blocking thread, and later requests on the connection wait for that check.
+//! A schema is rejected as unregistered only after checking a registry snapshot that is newer than the request.
 
 use std::sync::{Arc, LazyLock};
 
@@ -19,8 +18,9 @@ use super::produce_rejection::AppendRejection;
 use crate::api::Context;
 use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, MAX_TIME, QuickCheck, Violation};
 
-/// Limits concurrent full checks, because they share threads with disk reads and each may hold a decompressed batch.
-/// Schema id checks (index 0) and payload checks (index 1) have separate limits, so id checks never wait for payloads.
+/// Limits how many `FullCheck`s run at a time, because they share threads with disk reads and each may hold a
+/// decompressed batch. Schema id checks (index 0) and payload checks (index 1) have separate limits, so that an id
+/// check never waits for a payload check.
 static FULL_CHECKS: LazyLock<[Semaphore; 2]> =
     LazyLock::new(|| [std::thread::available_parallelism().map_or(2, usize::from).clamp(2, 8); 2].map(Semaphore::new));
 
@@ -133,7 +133,8 @@ impl From<Violation> for AppendRejection {
     fn from(violation: Violation) -> AppendRejection {
         let message = violation.to_string();
         match violation.fault {
-            // The error is retriable, because a process pause may have caused the timeout.
+            // NOT_ENOUGH_REPLICAS makes the client retry, because the check may have timed out only due to a process
+            // pause.
             Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
             _ => AppendRejection {
                 code: ErrorCode::InvalidRecord,

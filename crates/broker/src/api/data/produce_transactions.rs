@@ -16,7 +16,8 @@ use super::produce_rejection::{AppendRejection, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 
-/// From this version on producing adds the partition to the transaction. Older clients send AddPartitionsToTxn.
+/// From this version on a Produce request adds its partitions to the transaction. Older clients send
+/// AddPartitionsToTxn.
 const ADDS_FROM: i16 = 12;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 11;
@@ -33,7 +34,7 @@ pub(super) struct Transactions {
     question: Option<AddPartitions>,
 }
 
-/// A transactional batch of the request.
+/// The partition and producer of one transactional batch in the request.
 struct BatchInTransaction {
     at: TopicIdPartition,
     topic: Str,
@@ -70,9 +71,9 @@ impl Transactions {
 
     fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<BatchInTransaction>) {
         let is_checked = self.bumps_epoch || ctx.state.config.transactions.verifies_partitions;
-        // The log identifies an open transaction only by its producer id, which any consumer can see. So if ACLs are
-        // enforced, the coordinator must confirm once per connection that the producer id belongs to the transactional
-        // id.
+        // The log identifies an open transaction only by its producer id, which any consumer can see and could reuse.
+        // So if ACLs are enforced, the coordinator must confirm once per connection that the producer id belongs to the
+        // authorized transactional id.
         let is_confirmed = !ctx.authorizer().is_enforcing()
             || ctx
                 .produced
@@ -153,7 +154,8 @@ impl Transactions {
     }
 }
 
-/// The transactional batches for partitions that exist and may be written to.
+/// Returns the request's transactional batches, except those for unknown partitions or topics that the client may not
+/// write to.
 fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) -> Vec<BatchInTransaction> {
     let image = ctx.state.metadata.load();
     let mut found = Vec::new();

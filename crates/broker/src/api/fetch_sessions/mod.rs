@@ -23,8 +23,8 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// If the cache is full and no session is idle, a new session evicts the smallest session, but only if the ratio of
-/// their partition counts exceeds this value. Larger sessions are preferred because they save more work.
+/// If the cache is full and no session is idle, a new session evicts the smallest session, but only if the new session
+/// has more than this many times as many partitions. Larger sessions are preferred because they save more work.
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;
@@ -53,11 +53,11 @@ struct CachedSession {
     used: Instant,
     has_topic_ids: bool,
     partitions: usize,
-    /// The session's state, or `None` while a request has taken it.
+    /// The session's state, or `None` while a running fetch holds the state.
     session: Option<Session>,
 }
 
-/// A client's partitions, and the waiter that wakes its fetch when they change.
+/// The state of a fetch session: its partitions, and the `DataWaiter` that wakes a fetch when a partition changes.
 #[derive(Default)]
 pub(super) struct Session {
     pub partitions: Partitions,
@@ -157,7 +157,7 @@ impl FetchSessions {
         Ok(session)
     }
 
-    /// The number of sessions, and of partitions in them.
+    /// Returns the number of cached sessions and the total number of partitions in those sessions.
     pub fn size(&self) -> (usize, usize) {
         let all = self.all.lock();
         (all.by_id.len(), all.partitions)
@@ -220,8 +220,8 @@ impl AllSessions {
         Some(kept)
     }
 
-    /// Makes space for a new session by evicting idle sessions, or else a much smaller one. Returns whether the new
-    /// session fits.
+    /// Makes space for a new session by evicting idle sessions. If that is not enough, may evict the smallest session
+    /// (see `EVICTION_SIZE_RATIO`). Returns whether the new session fits.
     fn make_space(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
         let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= MAX_PARTITIONS;
         if !fits(self) && self.swept.is_none_or(|swept| now >= swept + SWEEP_INTERVAL) {
@@ -283,7 +283,8 @@ mod tests {
     #[test]
     fn idle_and_much_smaller_sessions_give_way() {
         let used = Instant::now();
-        // Returns the sessions that remain in a full cache of two, and whether the new session fits.
+        // Makes space for a new session in a full cache of two. Returns the ids of the remaining sessions, and whether
+        // the new session fits.
         let left = |partitions, after| {
             let mut all = AllSessions::default();
             for (id, partitions) in [(1, 5), (2, 3)] {

@@ -85,7 +85,7 @@ impl Partitions {
             }
         }
         if !removed.is_empty() {
-            // Removed partitions leave the queue before their numbers are reused.
+            // Drop the removed partitions from `due` now, because the loop below may reuse their numbers.
             self.due.retain(|number| self.wanted[*number as usize].is_some());
         }
         for (topic, partition) in each(topics, version) {
@@ -164,8 +164,8 @@ impl Partitions {
         self.due.rotate_right(self.due.len() - others);
     }
 
-    /// Moves the partitions whose records were sent to the back of the queue, so that no partition starves. Examines
-    /// only the first `read` entries.
+    /// Moves each partition whose records were sent to the back of the read queue, so that no partition starves.
+    /// Examines only the first `read` entries of the queue.
     pub fn rotate(&mut self, read: usize, was_sent: impl Fn(PartitionNumber) -> bool) {
         let first = self.due.drain(..read.min(self.due.len()));
         let (sent, rest): (Vec<PartitionNumber>, Vec<PartitionNumber>) = first.partition(|number| was_sent(*number));

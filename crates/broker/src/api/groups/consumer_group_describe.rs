@@ -15,7 +15,7 @@ use crate::api::{CloseReason, Context};
 
 use super::serves_consumer_groups;
 
-/// Describes the committed state of each group.
+/// Describes each group. Changes that are not yet committed to `__consumer_offsets` are not reported.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupDescribeRequest,

@@ -1,5 +1,5 @@
-//! ConsumerGroupHeartbeat (key 68): a member of a consumer group joins, stays, learns its partitions, and leaves
-//! (KIP-848).
+//! ConsumerGroupHeartbeat (key 68, KIP-848): lets a member join or leave a consumer group, renew its session, and
+//! receive its assignment.
 
 use raftsman_coordinator::groups::{Reply, Request, Subscriber};
 use raftsman_protocol::messages::consumer_group_heartbeat::{

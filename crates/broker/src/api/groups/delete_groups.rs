@@ -1,4 +1,4 @@
-//! DeleteGroups (key 42): deletes groups without members, with their offsets.
+//! DeleteGroups (key 42): deletes empty groups and their committed offsets.
 
 use futures::future::join_all;
 use raftsman_coordinator::groups::{Reply, Request};

@@ -19,7 +19,7 @@ rejectable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
     response(Request::OffsetCommit(request).rejection(version, error))
 });
 
-/// Responds once the offsets are committed on the in-sync replicas.
+/// Responds once the in-sync replicas of `__consumer_offsets` have the offsets.
 pub async fn handle(
     ctx: &Context,
     request: OffsetCommitRequest,
@@ -41,7 +41,8 @@ pub async fn handle(
     Ok(reply)
 }
 
-/// Rejects partitions that do not exist or may not be read, and passes the rest to `store`.
+/// Rejects the partitions that do not exist or that the client may not read, and passes the other partitions to
+/// `store`.
 pub(super) async fn commit(
     ctx: &Context,
     request: OffsetCommitRequest,
@@ -118,7 +119,8 @@ fn check(
     (response, accepted)
 }
 
-/// Fills in the coordinator's results, which are in request order, for the partitions that were not rejected.
+/// Copies the coordinator's results (`stored`) into the entries of `response` that have no error yet. Both lists are in
+/// request order.
 fn merge(
     mut response: Vec<OffsetCommitResponseTopic>,
     stored: Vec<OffsetCommitResponseTopic>,

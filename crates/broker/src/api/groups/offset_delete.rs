@@ -1,4 +1,4 @@
-//! OffsetDelete (key 47): deletes single offsets of a group (KIP-496).
+//! OffsetDelete (key 47): deletes a group's committed offsets for the given partitions (KIP-496).
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::api::{CloseReason, Context};
 
 rejectable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
 
-/// Responds once the deletions are committed. Partitions that may not be read or do not exist are rejected here.
+/// Responds once the deletions are committed. Unknown and unauthorized partitions are not passed to the coordinator.
 pub async fn handle(
     ctx: &Context,
     request: OffsetDeleteRequest,
@@ -30,7 +30,7 @@ pub async fn handle(
         (!is_known).then_some(ErrorCode::UnknownTopicOrPartition)
     };
     let (accepted, rejected) = split(request.topics, rejection);
-    // The coordinator is asked even without topics, because a group-level error takes precedence.
+    // Ask the coordinator even if all partitions were rejected, because a group-level error takes precedence.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id.clone(), topics: accepted });
     let mut deleted = response(ctx.state.coordinator.ask(&ctx.request_context(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {

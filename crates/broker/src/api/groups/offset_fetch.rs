@@ -1,4 +1,4 @@
-//! OffsetFetch (key 9): reads the offsets of a group, or of several.
+//! OffsetFetch (key 9): returns the committed offsets of one or more groups.
 
 use std::collections::HashSet;
 
@@ -23,7 +23,7 @@ const TOP_LEVEL_ERROR_FROM: i16 = 2;
 const SEVERAL_GROUPS_FROM: i16 = 8;
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
-/// The offset of a partition for which none is committed.
+/// The offset that is returned for a partition without a committed offset.
 const NONE: i64 = -1;
 
 pub async fn handle(
@@ -45,8 +45,9 @@ pub async fn handle(
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Repeat a group-level error for each partition, so that clients do not mistake it for "no offset". Versions with a
-    // top-level error skip this while `__consumer_offsets` does not exist, because then no group has offsets.
+    // Repeat a group-level error for each partition, so that clients do not mistake the error for "no offset". The
+    // repetition is skipped if the version has a top-level error and `__consumer_offsets` does not exist, because no
+    // group has offsets in that case.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
     Ok(single_response(rejected, fetched, version))
@@ -143,9 +144,9 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
 
 /// Builds the single-group response of the versions before 8.
 ///
-/// A group-level error is repeated for each partition in `rejected`. From version 2 on, Kafka reports it only in the
-/// top-level field, which some clients (aiokafka) ignore. During a coordinator failover, those clients would see no
-/// committed offset and apply `auto.offset.reset`.
+/// A group-level error is repeated for each partition in `rejected`. From version 2 on, Kafka reports such an error
+/// only in the top-level field, which some clients (aiokafka) ignore. During a coordinator failover, those clients
+/// would see no committed offset and apply `auto.offset.reset`.
 fn single_response(
     rejected: &[OffsetFetchRequestTopic],
     fetched: OffsetFetchResponseGroup,

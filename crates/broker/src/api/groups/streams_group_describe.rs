@@ -18,7 +18,7 @@ use super::serves_streams_groups;
 /// The status code for "no topology description is stored". Kafka stores descriptions only with a plugin (KIP-1331).
 const NOT_STORED: i8 = 1;
 
-/// Describes the committed state of each group.
+/// Describes each group. Changes that are not yet committed to `__consumer_offsets` are not reported.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupDescribeRequest,
@@ -72,7 +72,7 @@ async fn describe(
     Ok(*described)
 }
 
-/// Whether the client may describe all topics of the application.
+/// Whether the client may describe all topics in the group's topology.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let subtopologies = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
     let mut topics = subtopologies.flat_map(|subtopology| {

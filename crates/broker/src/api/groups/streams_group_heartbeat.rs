@@ -1,4 +1,5 @@
-//! StreamsGroupHeartbeat (key 88): a member of a streams group joins, stays, learns its tasks, and leaves (KIP-1071).
+//! StreamsGroupHeartbeat (key 88, KIP-1071): lets a member join or leave a streams group, renew its session, and
+//! receive its task assignment.
 
 use raftsman_coordinator::groups::{Reply, Request, Subscriber};
 use raftsman_protocol::messages::streams_group_heartbeat::{

@@ -56,7 +56,8 @@ pub async fn handle(
     reply.map(|reply| response(reply, version))
 }
 
-/// Makes sure that the group belongs to the transaction, and stores the offsets.
+/// Asks the transaction coordinator to add or verify the group's `__consumer_offsets` partition, and then stores the
+/// offsets.
 async fn store(
     ctx: &Context,
     transactional_id: Str,
@@ -89,9 +90,10 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // Do not check whether a transaction marker arrived during the verification, because the marker may
-                // belong to the previous transaction. In these versions each transaction has its own producer epoch, so
-                // the log itself rejects offsets of an ended transaction.
+                // Unlike `ask_verified`, `ask` does not check whether a transaction marker arrived during the
+                // verification. Such a marker may belong to the previous transaction. The check is not needed from
+                // `ADDS_FROM` on: each transaction has its own producer epoch, so the log rejects offsets of an ended
+                // transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
@@ -106,8 +108,8 @@ fn rejection_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // These errors are about the transaction coordinator, but the client would respond by looking up the group
-        // coordinator again. COORDINATOR_LOAD_IN_PROGRESS makes it simply retry on this broker.
+        // These errors are about the transaction coordinator, but the client would react by looking up the group
+        // coordinator again. COORDINATOR_LOAD_IN_PROGRESS makes the client retry on this broker instead.
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::NetworkException

@@ -72,7 +72,7 @@ pub async fn handle(
     }
 }
 
-/// Rejects the deletion of a link that has problems, because nothing would report them afterwards.
+/// Checks that the link has no problems before it is deleted. After the deletion, nothing would report the problems.
 async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, String> {
     let image = ctx.state.metadata.load();
     let has_mirrors = |id| image.mirrors.values().any(|it| it.link_id == id && !it.state.is_writable());

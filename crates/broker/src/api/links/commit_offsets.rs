@@ -1,8 +1,12 @@
 //! CommitLinkOffsets: offset sync for cluster links. The link coordinator sends the source cluster's committed offsets,
-//! and this broker commits them for the groups that it coordinates. Each offset has a mirror epoch, so that a delayed
-//! request cannot overwrite the offsets of a promoted topic. A local offset above both `offset` and `replaces_up_to` is
-//! kept, so that a group that has moved to this cluster is not rewound. Offsets of writable topics are never changed,
-//! but are reported if they are outside that range.
+//! and this broker commits them for the groups that it coordinates.
+//!
+//! - Each offset carries its topic's `Mirror::epoch`, so that a delayed request cannot overwrite the offsets of a
+//!   promoted topic.
+//! - A local offset above both `LinkedOffset::offset` and `LinkedOffset::replaces_up_to` is kept, so that a group that
+//!   has moved to this cluster is not rewound.
+//! - Local offsets of writable topics are never changed. They are reported if they are below `offset` or above
+//!   `replaces_up_to`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -122,8 +126,11 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
 }
 
 /// Copies one group's offsets from the source cluster. Returns the group's error code, and the local offsets that were
-/// kept although they are ahead of the source's offsets (or behind them, in a writable topic). `rewound` maps rewound
-/// topics to their mirror epochs. In rewound topics, local offsets that the source lacks are deleted.
+/// kept although they are ahead of the source's offsets. For a writable topic, local offsets that are behind are
+/// returned too.
+///
+/// `rewound` maps the id of each topic that a link rewind truncated to its `Mirror::epoch`. In these topics, local
+/// offsets that the source lacks are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -166,8 +173,8 @@ async fn copy(
     }
     let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
     let error = if error == 0 { delete_error } else { error };
-    // An active group that is behind the source gets a distinct error, because it would read records again if its
-    // topics were promoted without these offsets.
+    // A group with members that is behind the source gets the distinct error GROUP_SUBSCRIBED_TO_TOPIC. The group would
+    // consume records twice if its topics were promoted without these offsets.
     let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
     if has_members && is_behind_promotion {
         return Ok((ErrorCode::GroupSubscribedToTopic.code(), kept));
@@ -175,9 +182,9 @@ async fn copy(
     Ok((error, kept))
 }
 
-/// In `rewound` topics, deletes the group's local offsets that have no counterpart in the source cluster. Otherwise the
-/// group would skip records, because of the offsets that it committed during a failover drill. Returns the group's
-/// error code.
+/// In the `rewound` topics, deletes the group's local offsets that have no counterpart in the source cluster. Such
+/// offsets were committed during a failover drill, and would make the group skip records. Returns the group's error
+/// code.
 async fn delete_others(
     ctx: &Context,
     group: &LinkedGroup,

@@ -1,5 +1,5 @@
-//! The four requests about delegation tokens (keys 38 to 41, KIP-48). The active controller decides
-//! changes and checks the permissions for them.
+//! The four delegation token APIs (keys 38 to 41, KIP-48). Requests that create, renew or expire a token are forwarded
+//! to the active controller, which checks their permissions.
 
 use std::collections::BTreeSet;
 use std::iter::repeat;

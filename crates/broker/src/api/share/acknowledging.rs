@@ -16,20 +16,21 @@ pub(super) struct PartitionAcknowledgements {
     pub batches: Vec<AcknowledgedBatch>,
 }
 
-/// The outcome of applying a partition's acknowledgements. The change is in effect, but may not be stored yet.
+/// The outcome of applying a partition's acknowledgements. They are in effect on this broker, but the share coordinator
+/// may not have stored them yet.
 pub(super) struct AppliedAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
     outcome: Result<(Arc<Driver>, u64), ErrorCode>,
 }
 
-/// Parses the acknowledgements for the offsets `first..=last`. An unknown acknowledge type is INVALID_REQUEST.
+/// Parses the acknowledgements for the offsets `first..=last`. Returns INVALID_REQUEST for an unknown acknowledge type.
 pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedBatch, ErrorCode> {
     let kinds: Option<Vec<_>> = kinds.iter().map(|kind| Acknowledgement::from_number(*kind)).collect();
     Ok(AcknowledgedBatch { first, last, kinds: kinds.ok_or(ErrorCode::InvalidRequest)? })
 }
 
-/// Rejects renewals unless the request sets `is_renew_ack`.
+/// Rejects acknowledgements of the type RENEW unless the request sets `is_renew_ack`.
 pub(super) fn check_renewals(acks: &[PartitionAcknowledgements], is_renewal: bool) -> Result<(), ErrorCode> {
     if !is_renewal && acks.iter().any(|acks| renews(&acks.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }

@@ -13,8 +13,9 @@ use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
-/// The maximum number of finished offset ranges for one partition in a request. A partition leader never has this many,
-/// because it tracks finished ranges only between its waiting and acquired records.
+/// The maximum number of `finished_ranges` (offset ranges that need no more delivery) per partition in a request. A
+/// partition leader never has this many, because it tracks such ranges only between records that are still waiting or
+/// acquired.
 const MAX_FINISHED_RANGES: usize = 40_000;
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
@@ -33,7 +34,7 @@ pub async fn handle(
         .map(|topic| (find(ctx, &topic.topic_name), topic))
         .map(|(id, topic)| (topic, id))
         .collect();
-    // The topics are added to the group first, so that the offsets are deleted with the group.
+    // Add the topics to the group's topic list first, so that deleting the group also deletes these offsets.
     let added = topics.iter().filter_map(|(_, id)| id.ok()).collect();
     let epoch = match topics_of(ctx, &group, ShareTopicsChange { added, removed: Vec::new() }).await {
         Ok((true, epoch, _)) => epoch,
@@ -83,7 +84,8 @@ async fn reset(
         return send(Action::Initialize { state_epoch, start }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
-    // The start offset is written together with the ranges, so that an interrupted restore can be repeated.
+    // The start offset stays `NOT_BEGUN` until one write stores it together with the ranges. An interrupted restore can
+    // therefore be repeated.
     send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
     let leader_epoch = send(Action::Summarize).await?.map_or(0, |stored| stored.leader_epoch);
     send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)

@@ -34,7 +34,8 @@ pub async fn handle(
     request: DescribeShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<DescribeShareGroupOffsetsResponse, CloseReason> {
-    // Duplicate requests for all topics of a group are removed to bound the response, which lists every partition.
+    // If a group is requested several times with all its topics, it is described once. This bounds the response,
+    // because each description lists every partition.
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|asked| asked.topics.is_some() || seen.insert(asked.group_id.clone()));
     let groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;

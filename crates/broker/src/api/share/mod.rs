@@ -26,7 +26,7 @@ pub(super) fn serves_share_groups(state: &BrokerState) -> bool {
     features::serves_share_groups(&state.metadata.load())
 }
 
-/// Checks the group and member of a fetch or an acknowledgement.
+/// Validates the group id and member id of a ShareFetch or ShareAcknowledge request, and authorizes Read on the group.
 fn check_member<'a>(
     ctx: &Context,
     group_id: Option<&'a Str>,

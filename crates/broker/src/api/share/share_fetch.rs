@@ -1,4 +1,4 @@
-//! ShareFetch (key 78): a member of a share group gets records, and acknowledges earlier ones
+//! ShareFetch (key 78): a member of a share group acquires records, and acknowledges records that it acquired earlier
 //! (KIP-932).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +118,7 @@ async fn fetch(
                 fetch.read_until(deadline, quota_bytes).await;
             }
             results = fetch.results;
-            // As in Kafka, the first response names all partitions.
+            // As in Kafka, the first response of a share session lists all partitions, even those without records.
             for at in added.into_iter().filter(|_| epoch == FIRST) {
                 results.entry(at).or_insert_with(|| Ok(AcquiredBatches::default()));
             }
@@ -179,9 +179,9 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
     all.collect()
 }
 
-/// Loads the share state of partitions that were added to a session, and returns the errors. The state is loaded now
-/// because busy partitions can delay a new partition's first read. A group that starts at the latest offset would then
-/// skip the records written during that delay.
+/// Loads the share state of partitions that were added to a session, and returns the errors. Loading cannot wait for a
+/// partition's first read, because the session's busy partitions can delay that read. A group that starts at the latest
+/// offset would skip the records written during the delay.
 async fn load(
     ctx: &Context,
     group: &Str,
@@ -204,8 +204,8 @@ struct Fetch<'a> {
     partitions: &'a mut SessionPartitions,
     memory: &'a mut Reservation,
     results: FetchResults,
-    /// The partitions whose share state failed to [`load`]. The next read of each returns its error instead of
-    /// retrying.
+    /// The partitions whose share state failed to [`load`]. The next read of such a partition returns the stored error
+    /// instead of loading the state again.
     failed: BTreeMap<TopicIdPartition, ErrorCode>,
 }
 
@@ -230,9 +230,9 @@ impl Fetch<'_> {
         }
     }
 
-    /// Acquires records from each partition that may have new ones, until the response is full. A partition whose first
-    /// batch did not fit is read first next time. Returns the size of the records in bytes, and whether a batch did not
-    /// fit.
+    /// Acquires records from each partition that may have new records, until the response is full. If a partition's
+    /// first batch does not fit, the next call starts with that partition. Returns the size of the records in bytes,
+    /// and whether a batch did not fit.
     async fn read_due(&mut self, quota_bytes: usize) -> (usize, bool) {
         let Fetch { ctx, request, .. } = *self;
         let max_bytes =
@@ -298,8 +298,8 @@ impl Fetch<'_> {
 }
 
 /// Maps an error to one that share consumers know, because an unknown error makes `poll` throw and ends the
-/// application. Returns `None` to report no error while the share coordinator is moving, since the member will fetch
-/// again.
+/// application. Returns `None` if the share coordinator is temporarily unavailable. The member then gets no error and
+/// fetches again.
 fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     match error {
         ErrorCode::NotCoordinator

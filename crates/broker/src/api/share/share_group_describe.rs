@@ -14,7 +14,7 @@ use super::serves_share_groups;
 use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// Describes the committed state of each group.
+/// Describes each group. Changes that are not yet committed to `__consumer_offsets` are not reported.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupDescribeRequest,

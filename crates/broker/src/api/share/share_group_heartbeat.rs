@@ -1,4 +1,5 @@
-//! ShareGroupHeartbeat (key 76): a member of a share group joins, stays, learns its partitions, and leaves (KIP-932).
+//! ShareGroupHeartbeat (key 76, KIP-932): lets a member join or leave a share group, renew its session, and receive its
+//! assignment.
 
 use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};

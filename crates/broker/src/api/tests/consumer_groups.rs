@@ -1,4 +1,4 @@
-//! Groups of the new protocol (KIP-848), from the first heartbeat of a member to its settings.
+//! Tests of consumer groups (KIP-848): when their APIs are offered, and per-group settings.
 
 use raftsman_metadata::{ConfigResource, features};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;

@@ -59,8 +59,8 @@ async fn segments_that_one_step_cannot_remove_are_removed_later() {
     await_segments(&sole, 1).await;
 }
 
-/// The request timeout only limits the wait for followers, and there are none. Records that were just written can be
-/// deleted too.
+/// A zero timeout is enough, because the timeout limits only the wait for followers and this partition has none. The
+/// test also shows that a record can be deleted immediately after it was written.
 #[tokio::test]
 async fn delete_records_with_zero_timeout_succeeds_on_one_replica() {
     let sole = SoleBroker::new(&[]);
@@ -71,7 +71,8 @@ async fn delete_records_with_zero_timeout_succeeds_on_one_replica() {
         let asked = Instant::now();
         let response = sole.broker.ask(&at_once, 2).await.unwrap();
         let result = &response.topics[0].partitions[0];
-        // The check is skipped after a slow flush, because the record may not be committed yet.
+        // Skip the assertion if the request took longer than `COMMIT_TIMEOUT`. After such a slow flush, the record may
+        // not have been committed in time.
         if asked.elapsed() < COMMIT_TIMEOUT {
             assert_eq!((result.error_code, result.low_watermark), (0, offset));
             in_time += 1;

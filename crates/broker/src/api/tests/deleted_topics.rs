@@ -41,7 +41,7 @@ fn metadata() -> MetadataRequest {
     MetadataRequest { topics: Some(vec![topic]), allow_auto_topic_creation: false, ..Default::default() }
 }
 
-/// A client that is told of a deletion looks at the metadata next, and must not find the topic there.
+/// After UNKNOWN_TOPIC_OR_PARTITION a client refreshes its metadata, which must no longer list the deleted topic.
 #[tokio::test]
 async fn waiting_requests_fail_once_the_topic_deletion_is_published() {
     let mut sole = SoleBroker::new(&[]);
@@ -60,7 +60,7 @@ async fn waiting_requests_fail_once_the_topic_deletion_is_published() {
         }
         tokio::task::yield_now().await;
     }
-    // A request before the deletion is published finds the topic in the metadata, but no replica.
+    // This request arrives before handlers see the deletion. It finds the topic in the metadata, but no replica.
     let mut listed = pin!(sole.list_offsets(-1, 1, 7));
     assert!(poll!(&mut listed).is_pending());
     broker.state.metadata.publish(deleted_at.unwrap());

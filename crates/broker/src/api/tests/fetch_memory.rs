@@ -1,4 +1,4 @@
-//! What a fetch reads and holds while it waits, and when the response budget is short.
+//! Tests of the reads and memory use of a waiting fetch, also when the memory budget for responses is nearly exhausted.
 
 use std::pin::pin;
 
@@ -13,7 +13,7 @@ use super::read_committed::{marker, of_transaction, told};
 use super::sole::{AT, SoleBroker, batch};
 use crate::share::BYTES_READ;
 
-/// Reads the log from its start, and waits for `min_bytes` for as long as it takes.
+/// Fetches from offset 0, and waits for `min_bytes` with a timeout that the tests never reach.
 async fn fetch(sole: &SoleBroker, min_bytes: usize) -> PartitionData {
     let partitions = vec![FetchPartition { partition_max_bytes: 1 << 20, ..Default::default() }];
     let request = FetchRequest {
@@ -34,7 +34,7 @@ async fn produce(sole: &SoleBroker, bytes: usize) -> usize {
     records.len()
 }
 
-/// Takes the response budget except for `free` bytes, as unread responses would.
+/// Reserves all but `free` bytes of the memory budget for responses, as responses that clients do not read would.
 pub(super) fn unread(sole: &SoleBroker, free: usize) -> Reservation {
     let budget = &sole.broker.state.responses;
     let mut reservation = budget.reservation();
@@ -61,7 +61,8 @@ async fn a_waiting_fetch_reports_each_aborted_transaction_once() {
     let replicas = &sole.broker.state.replicas;
     let origin = AppendOrigin::Coordinator(replicas.partition_state(AT).unwrap().leader_epoch);
     let mut waiting = pin!(fetch(&sole, 5000));
-    // The first read ends within the first transaction, because the second is still open.
+    // After the first marker, the fetch reads only offset 0, because producer 2's transaction is still open. Producer
+    // 1's transaction therefore spans two reads.
     for records in [of_transaction(1), of_transaction(2), marker(1, false), marker(2, false)] {
         replicas.append(AT, records, Acks::Leader, origin).unwrap();
         sole.committed().await;

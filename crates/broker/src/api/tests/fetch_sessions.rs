@@ -25,7 +25,7 @@ fn from(topic: TopicId, fetch_offset: i64) -> FetchTopic {
 }
 
 impl Reader<'_> {
-    /// A client that reads both topics from their start, and its first response.
+    /// Opens a fetch session that reads both topics from offset 0. Returns the client and its first response.
     async fn start(sole: &SoleBroker) -> (Reader<'_>, FetchResponse) {
         let mut reader = Reader { sole, id: 0, epoch: 0 };
         let response = reader.fetch(vec![from(AT.topic_id, 0), from(QUIET, 0)], 0).await;
@@ -117,7 +117,7 @@ async fn a_long_poll_of_a_session_ends_with_the_first_record() {
     assert_eq!(told(&response), [(AT.topic_id, true)]);
 }
 
-/// The log start in a response that has only one partition.
+/// Returns the log start offset of the response's first partition, or `None` if the response has no partitions.
 fn log_start(response: &FetchResponse) -> Option<i64> {
     response.responses.first().map(|topic| topic.partitions[0].log_start_offset)
 }
@@ -149,7 +149,7 @@ async fn a_session_hears_later_what_a_throttled_response_left_out() {
     }
     sole.committed().await;
     assert_eq!(told(&reader.fetch(vec![], 0).await), [(AT.topic_id, true)]);
-    // The client continues in one topic, and removes and re-adds the other topic.
+    // The client advances its fetch offset in `orders`, and removes `quiet` from the session and adds it again.
     let forgotten = ForgottenTopic { topic_id: QUIET.0, partitions: vec![0], ..Default::default() };
     let request = FetchRequest { forgotten_topics_data: vec![forgotten], ..reader.request() };
     assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), []);

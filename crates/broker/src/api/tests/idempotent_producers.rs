@@ -22,8 +22,8 @@ async fn sequences(sole: &SoleBroker) -> Vec<Bytes> {
     sole.records().await.into_iter().map(|record| record.value.unwrap()).collect()
 }
 
-/// librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER with a new producer epoch, and then sends all unacknowledged
-/// records again.
+/// Batches behind a rejected batch must not get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka reacts to that error with a
+/// new producer epoch, and then sends all unacknowledged records again.
 #[tokio::test]
 async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_leader() {
     let mut sole = SoleBroker::new(&[]);
@@ -37,8 +37,8 @@ async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_
     assert_eq!(produce(&sole, 5).await, ErrorCode::OutOfOrderSequenceNumber.code(), "4 was never refused");
 }
 
-/// A log accepts any sequence number of an unknown producer, because retention may have removed its
-/// earlier batches.
+/// The log alone would accept the second batch. It accepts any sequence number from an unknown producer, because
+/// retention may have removed the producer's earlier batches.
 #[tokio::test]
 async fn a_producers_second_batch_does_not_overtake_its_first() {
     let mut sole = SoleBroker::new(&[]);

@@ -10,7 +10,7 @@ use crate::api::data::list_offsets::COMMIT_TIMEOUT;
 
 const LATEST: i64 = -1;
 
-/// An acks=1 response does not wait for the flush, but the high watermark does.
+/// An acks=1 write is acknowledged before the flush that advances the high watermark, so ListOffsets has to wait.
 #[tokio::test]
 async fn list_offsets_includes_a_record_just_written_with_acks_1() {
     let sole = SoleBroker::new(&[]);
@@ -28,7 +28,8 @@ async fn list_offsets_includes_a_record_just_written_with_acks_1() {
             1 => (vec![sole.list_offsets(LATEST, 1, 7).await.offset], offset + 1),
             _ => (vec![sole.list_offsets(timestamp, 1, 7).await.offset], offset),
         };
-        // The check is skipped after a slow flush, because the response does not wait beyond `COMMIT_TIMEOUT`.
+        // Skip the assertion if a slow flush made the request wait for `COMMIT_TIMEOUT`. The response may then lack the
+        // new record.
         if asked.elapsed() < COMMIT_TIMEOUT {
             assert_eq!(found, [expected]);
             in_time += 1;

@@ -21,7 +21,7 @@ fn broker_with_client_of_age(age: Duration) -> TestBroker {
     broker
 }
 
-/// The cluster while broker 2 is in this state.
+/// Returns the test cluster's metadata with broker 2 in `state`.
 fn with_broker_2(state: BrokerState) -> MetadataImage {
     let mut image = cluster();
     image.brokers.insert(BrokerId(2), broker(2, state, &["PLAINTEXT", "INTERNAL"]));

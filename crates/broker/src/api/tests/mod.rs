@@ -1,4 +1,4 @@
-//! Handlers of metadata and administration against a hand-made cluster, through frames as clients send them.
+//! Tests of the request handlers against hand-built metadata. The requests are encoded as frames, as clients send them.
 
 mod admin;
 mod consumer_groups;
@@ -74,7 +74,7 @@ pub(super) struct TestBroker {
 }
 
 impl TestBroker {
-    /// Must be called within a runtime.
+    /// Creates an unfenced broker. Must be called within a tokio runtime.
     pub(super) fn new(image: MetadataImage, config: BrokerConfig) -> TestBroker {
         let broker = TestBroker::not_admitted(image, config);
         broker.state.broker_status.set_unfenced(true);
@@ -161,7 +161,7 @@ impl TestBroker {
         self.client = Mutex::new(client(&self.state, connected_at));
     }
 
-    /// The broker of [`cluster`] with default settings.
+    /// Creates broker 1 of [`cluster`], with default settings.
     pub(super) fn of_cluster() -> TestBroker {
         TestBroker::new(cluster(), BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() })
     }
@@ -208,7 +208,7 @@ impl TestBroker {
     }
 }
 
-/// Producer ids for transactions, from 1000 on. There is no controller to allocate them.
+/// Returns a source of producer ids that counts up from 1000. It replaces the controller, which these tests lack.
 fn counted_producer_ids() -> Arc<NewProducerId> {
     let next = AtomicI64::new(1000);
     Arc::new(move || Box::pin(std::future::ready(Ok(ProducerId(next.fetch_add(1, Ordering::Relaxed))))))
@@ -220,8 +220,8 @@ fn client(state: &Arc<BrokerState>, connected_at: Instant) -> Box<dyn Connection
     Registry::new(state.clone()).connected(&Arc::new(peer))
 }
 
-/// Retention is checked constantly, checkpoints (which flush) are never written, and a missing
-/// controller is tolerated.
+/// Returns replica settings for tests: retention is checked every 20 ms, checkpoints (which flush) are never written,
+/// and the session with the controller never times out.
 pub(super) fn replica_config(node_id: BrokerId) -> ReplicaConfig {
     let never = Duration::from_secs(3600);
     ReplicaConfig {
@@ -269,8 +269,8 @@ fn partition(leader: Option<i32>, isr: &[i32], elr: &[i32]) -> Arc<PartitionImag
     })
 }
 
-/// Brokers 1 to 4: 3 is fenced, 4 has no listener PLAINTEXT. `orders` has a partition for each
-/// state of a leader.
+/// Returns the metadata of a test cluster with brokers 1 to 4. Broker 3 is fenced, and broker 4 has no PLAINTEXT
+/// listener. The topic `orders` has one partition led by each broker, and one without a leader.
 pub(super) fn cluster() -> MetadataImage {
     let mut image = MetadataImage { version: 40, cluster_id: Some("test-cluster".into()), ..MetadataImage::default() };
     for registration in [

@@ -42,8 +42,8 @@ async fn old_and_new_clients_share_a_topic() {
     let values: Vec<_> = sole.records().await.into_iter().map(|r| r.value.unwrap()).collect();
     assert_eq!(values, all);
     for (version, base) in [(0, 0), (1, 0), (2, 0), (3, 0), (0, 3), (3, 5)] {
-        // A producer may not send a set of several wrapper messages, so they are read one at a
-        // time.
+        // Fetch one wrapper message at a time. `read_old` decodes with the validation for produced records, which
+        // rejects a message set with several wrapper messages.
         let mut offset = base;
         let mut read = Vec::new();
         while offset < all.len() {

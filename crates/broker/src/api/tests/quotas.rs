@@ -16,7 +16,7 @@ use super::sole::{SoleBroker, batch};
 
 pub(super) const EACH_CLIENT: &[(&str, Option<&str>)] = &[("client-id", None)];
 
-/// A broker on which any request that uses this quota exceeds it.
+/// Creates a broker whose quota of type `kind` is so low that a single request exceeds it.
 fn broker(kind: QuotaKind) -> SoleBroker {
     let mut sole = SoleBroker::new(&[]);
     sole.set_quota(EACH_CLIENT, kind, Some(if kind == QuotaKind::RequestTime { 1e-12 } else { 1.0 }));

@@ -19,7 +19,7 @@ pub(super) fn marker(id: i64, commit: bool) -> Bytes {
     end_transaction_marker(ProducerId(id), ProducerEpoch(0), commit, 0, now_ms())
 }
 
-/// Base offsets of the batches of a response, and the aborted transactions it lists.
+/// Returns the base offsets of the response's batches, and its aborted transactions as (producer id, first offset).
 pub(super) fn told(data: PartitionData) -> (Vec<i64>, Option<Vec<(i64, i64)>>) {
     assert_eq!(data.error_code, 0);
     let batches = split_batches(data.records.unwrap().into_contiguous(), false);

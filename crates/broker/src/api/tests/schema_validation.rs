@@ -12,7 +12,7 @@ use super::old_formats::old_set;
 use super::sole::{SoleBroker, batch, now_ms};
 
 const SCHEMAS: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([4; 16])), partition: 0 };
-/// Avro's `true` with the schemas 1 and 2.
+/// The Avro value `true`, prefixed with schema id 1 (`FIRST`) or 2 (`SECOND`).
 const FIRST: &str = "\0\0\0\0\x01\x01";
 const SECOND: &str = "\0\0\0\0\x02\x01";
 

@@ -117,7 +117,7 @@ async fn a_member_acquires_nothing_until_the_response_budget_has_space() {
     }
 }
 
-/// Acknowledges the records from an offset on. Returns the partition's error.
+/// Acknowledges one record for each entry of `kinds`, starting at `first_offset`. Returns the partition's error code.
 async fn acknowledge(
     sole: &SoleBroker,
     member: &'static str,
@@ -217,7 +217,7 @@ async fn a_member_over_its_quota_acquires_nothing_and_its_acknowledgements_are_c
     produce_to(&sole, "orders", &["d"]).await;
     sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, Some(0.1));
     let request = |epoch| ShareFetchRequest { max_bytes: 1 << 20, ..fetch_request(GROUP, "m1", epoch, AT.topic_id.0) };
-    // One batch passes although it exceeds the quota.
+    // The first batch is delivered although it exceeds the quota.
     let first = sole.broker.ask(&request(0), 2).await.unwrap();
     assert!(first.throttle_time_ms > 60_000, "{first:?}");
     assert_eq!(acquired(first), [(0, 2, 1)]);

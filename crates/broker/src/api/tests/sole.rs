@@ -18,7 +18,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicIdPartiti
 use super::{TestBroker, broker, partition};
 use crate::config::BrokerConfig;
 
-/// The topic's one partition.
+/// The only partition of the topic `orders`.
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
 const TOPIC: &str = "orders";
 
@@ -50,8 +50,8 @@ impl SoleBroker {
         let mut sole = SoleBroker { broker, image };
         sole.publish();
         sole.broker.state.replicas.on_registered(BrokerEpoch(1));
-        // The topic is added after the registration, because the broker would expect to find an older topic on its
-        // disk.
+        // Add the topic only after the registration. If the topic existed earlier, the broker would expect to find its
+        // log on disk.
         sole.image.topic_ids.insert(topic.name.clone(), topic.id);
         sole.image.topics.insert(topic.id, Arc::new(topic));
         sole.set(settings);
@@ -93,7 +93,7 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// Makes `orders` a topic of the deleted link `old`. The mirror epoch is the state's number.
+    /// Makes `orders` a mirror topic of the deleted cluster link `old`. `Mirror::epoch` is set to `state.code()`.
     pub fn set_mirror(&mut self, state: raftsman_metadata::LinkState) {
         let mirror = raftsman_metadata::Mirror {
             link: "old".into(),
@@ -137,7 +137,7 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// Elects broker 1, or nobody, in a new leader epoch.
+    /// Makes `leader` the leader of `orders` in a new leader epoch. With `None`, the partition has no leader.
     pub fn elect(&mut self, leader: Option<i32>) {
         let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();
         let mut led = (**topic.partition(AT.partition).unwrap()).clone();
@@ -203,7 +203,7 @@ impl SoleBroker {
         self.broker.ask(&request, version).await.unwrap().responses.remove(0).partitions.remove(0)
     }
 
-    /// Every batch from the beginning, once all that is appended is committed.
+    /// Waits until all appended records are committed, and returns all batches of the log.
     pub async fn batches(&self) -> Vec<RecordBatch> {
         self.committed().await;
         let fetched = self.fetch(0, 1 << 24, 18).await;
@@ -211,7 +211,7 @@ impl SoleBroker {
         split_batches(fetched.records.unwrap().into_contiguous(), false).map(Result::unwrap).collect()
     }
 
-    /// Every record from the beginning.
+    /// Like `batches`, but returns the records.
     pub async fn records(&self) -> Vec<Record> {
         self.batches().await.iter().flat_map(|batch| batch.records().map(Result::unwrap).collect::<Vec<_>>()).collect()
     }
@@ -222,7 +222,7 @@ impl SoleBroker {
         files.filter(|file| file.as_ref().unwrap().path().extension().is_some_and(|e| e == "log")).count()
     }
 
-    /// Waits until the high watermark is the log's end.
+    /// Waits until the high watermark reaches the log end offset.
     pub async fn committed(&self) {
         let state = || self.broker.state.replicas.partition_state(AT).unwrap();
         while state().high_watermark < state().log_end_offset {
@@ -243,7 +243,7 @@ impl SoleBroker {
     }
 }
 
-/// A batch of these values, all with a key and stamped now.
+/// Builds a batch with one record per value. Each record has the key `key` and the current time as its timestamp.
 pub fn batch(compression: Compression, values: &[&str]) -> Bytes {
     let mut builder = BatchBuilder::new(compression);
     for value in values {

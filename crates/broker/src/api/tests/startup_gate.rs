@@ -26,7 +26,7 @@ async fn a_broker_returns_only_retriable_errors_before_it_joins() {
         }
         assert!(response.brokers.is_empty());
     }
-    // Without metadata there is no valid list of all topics, and no coordinator to name.
+    // Without metadata the broker can neither list all topics nor find a coordinator, so it closes the connection.
     let all = MetadataRequest { topics: None, ..Default::default() };
     assert!(broker.ask(&all, 9).await.is_err());
     assert!(broker.ask(&FindCoordinatorRequest::default(), 3).await.is_err());

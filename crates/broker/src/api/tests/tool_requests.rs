@@ -1,4 +1,4 @@
-//! What Kafka's tools and consoles ask for besides topics and groups.
+//! Tests of the requests that Kafka's tools and consoles send, other than those for topics and groups.
 
 use raftsman_metadata::{MetadataRecord, PartitionChange};
 use raftsman_protocol::Str;

@@ -1,4 +1,4 @@
-//! The responses to transactional requests that the handlers give before the coordinator decides.
+//! Tests of how the handlers validate transactional requests before the transaction coordinator processes them.
 
 use raftsman_metadata::features;
 use raftsman_protocol::Str;
@@ -17,7 +17,7 @@ use super::sole::SoleBroker;
 
 const ID: &str = "payments-1";
 
-/// A broker with the topics of both coordinators, and without a controller to give producer ids.
+/// Creates a broker with `__transaction_state` and `__consumer_offsets`, and without a controller.
 fn coordinator() -> SoleBroker {
     let mut sole = SoleBroker::new(&[]);
     sole.support(features::SUPPORTED);

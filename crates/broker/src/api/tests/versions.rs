@@ -146,7 +146,7 @@ async fn features_that_start_at_0_are_for_clients_that_know_of_it() {
 #[tokio::test]
 async fn an_unknown_version_of_api_versions_gets_a_response_in_version_0() {
     let broker = TestBroker::of_cluster();
-    // Header version 2 with an unknown body.
+    // An ApiVersions request of the unknown version 99, with a version 2 header and an arbitrary body.
     let frame =
         [&18i16.to_be_bytes()[..], &99i16.to_be_bytes(), &5i32.to_be_bytes(), &[0xff, 0xff, 0, 1, 2, 3]].concat();
     let response = broker.send(frame).await.unwrap();
@@ -197,7 +197,7 @@ async fn what_is_not_served_ends_the_connection_with_a_line_that_says_why() {
     }
     let garbage = broker.send([&header(3, 9)[..], &[0, 0xff, 0xff, 0xff, 0xff, 0x0f]].concat()).await.unwrap_err();
     assert!(garbage.reason.contains("malformed Metadata request of version 9"), "{garbage}");
-    // Bytes behind a request are ignored.
+    // Trailing bytes after a request body are ignored.
     let all = MetadataRequest { topics: None, ..Default::default() };
     assert!(broker.ask(&all, 1).await.is_ok());
     let trailing = [&header(3, 1)[..], &[0xff; 4], &[1, 2, 3]].concat();

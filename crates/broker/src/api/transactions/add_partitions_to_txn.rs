@@ -99,7 +99,8 @@ fn partitions_of(topic: &AddPartitionsToTxnTopic) -> impl Iterator<Item = Partit
     topic.partitions.iter().map(|partition| (topic.name.clone(), *partition))
 }
 
-/// Returns an error for every partition if any is unauthorized or unknown, or `None` if the coordinator can be asked.
+/// Checks the partitions. If any partition is unauthorized or unknown, returns an error code for every partition.
+/// Otherwise returns `None`, and the request goes to the coordinator.
 fn rejections(
     ctx: &Context,
     transaction: &AddPartitionsToTxnTransaction,

@@ -24,7 +24,7 @@ pub async fn handle(
     if request.transactional_id.is_some() {
         return transactional(ctx, request, version).await;
     }
-    // The permission to write to any topic is enough (KIP-679).
+    // Instead of IdempotentWrite on the cluster, Write on at least one topic is enough (KIP-679).
     if !ctx.permits(Operation::IdempotentWrite, Resource::Cluster)
         && !ctx.is_authorized_for_any(Operation::Write, ResourceType::Topic)
     {

@@ -23,7 +23,8 @@ pub async fn handle(
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> Result<WriteTxnMarkersResponse, CloseReason> {
-    // Brokers need ClusterAction, and administrators need Alter. A caller with neither is logged as denied Alter.
+    // Brokers need ClusterAction, and administrators need Alter. If the caller has neither, a denial of Alter is
+    // logged.
     let is_authorized = ctx
         .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
     let markers: Vec<Marker> = request.markers.into_iter().map(decode_marker).collect();
@@ -67,8 +68,8 @@ fn unauthorized(marker: &Marker) -> Vec<(Partition, ErrorCode)> {
 fn by_topic(outcomes: Vec<(Partition, ErrorCode)>) -> Vec<WritableTxnMarkerTopicResult> {
     let mut topics: Vec<WritableTxnMarkerTopicResult> = Vec::new();
     for ((name, partition_index), error) in outcomes {
-        // Markers for `__consumer_offsets` are written by the group coordinator. Its errors are mapped to the partition
-        // leader error that senders of WriteTxnMarkers expect.
+        // The group coordinator writes the markers for `__consumer_offsets`. Its errors are mapped to
+        // NOT_LEADER_OR_FOLLOWER, which senders of WriteTxnMarkers expect.
         let error = match error {
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress => {
                 ErrorCode::NotLeaderOrFollower

@@ -55,8 +55,9 @@ enum Repeat {
     Idempotent,
     /// A retry could apply the request twice.
     Never,
-    /// A request forwarded from a client. As with `Never`, it is not retried. It uses a connection that tolerates a
-    /// slow controller, because the broker cannot find out the outcome of an interrupted request.
+    /// The request was forwarded from a client. As with `Never`, it is not retried. It uses a `Purpose::Forwarding`
+    /// connection, which keeps waiting for a slow controller, because the outcome of an abandoned request stays
+    /// unknown.
     Forwarded,
 }
 
@@ -72,7 +73,7 @@ pub(crate) enum ForwardOutcome {
 
 impl ControllerClient {
     /// Creates a client whose connections run on `runtime`. `endpoints` lists the host and port of the controllers to
-    /// try first. Timeouts and backoff follow `session_timeout`.
+    /// try first. Timeouts and backoffs scale with `session_timeout`.
     pub fn new(
         runtime: Handle,
         broker_status: Arc<BrokerStatus>,
@@ -149,7 +150,7 @@ impl ControllerClient {
         .await
     }
 
-    /// Reports which data of deleted topics has been removed. Fills in the sender. The request is idempotent.
+    /// Reports which data of deleted topics has been removed. Fills in `request.sender`. The request is idempotent.
     pub(crate) async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
         let request = ReportRemovalsRequest { sender: Some(self.sender()), ..request };
         let reply = self
@@ -192,7 +193,7 @@ impl ControllerClient {
         Ok(reply.first_producer_id..reply.first_producer_id.saturating_add(i64::from(reply.count)))
     }
 
-    /// The quorum as the active controller describes it.
+    /// Returns the quorum's state from the active controller.
     ///
     /// # Errors
     /// [`ControllerError`] if no active controller responded within five seconds.
@@ -206,8 +207,8 @@ impl ControllerClient {
         .await
     }
 
-    /// The quorum as described by the first controller that responds. An inactive controller may not know the members'
-    /// progress.
+    /// Returns the quorum's state from the first controller that responds. An inactive controller may not know the
+    /// members' progress.
     ///
     /// # Errors
     /// [`ControllerError`] if no controller responded within five seconds.
@@ -250,8 +251,9 @@ impl ControllerClient {
         self.inner.unreachable.lock().get(&peer).is_some_and(|at| at.elapsed() < lately)
     }
 
-    /// Reports in the background that a connection to another broker broke, so that the controller
-    /// checks that broker. If the report fails, the controller will notice by missing heartbeats.
+    /// Reports to the controller, in the background, that the connection to `peer` broke. The controller then checks
+    /// whether `peer` is alive. If the report fails, the controller still detects a dead broker by its missing
+    /// heartbeats.
     pub(super) fn report_peer(&self, peer: BrokerId) {
         self.inner.unreachable.lock().insert(peer, Instant::now());
         let request = ReportUnreachableRequest { sender: Some(self.sender()), unreachable_broker: peer.0 };
@@ -282,8 +284,8 @@ impl ControllerClient {
         let sender = Some(self.sender());
         let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         let has_released_form = released.is_some();
-        // An older controller gets an empty CreateTopics if the request has no `Administer` form. That changes nothing,
-        // but shows whether the controller is active or the search has to continue.
+        // If the request has no `Administer` form, an older controller gets an empty CreateTopics instead. The empty
+        // request changes nothing, but its response shows whether that controller is the active one.
         let operation =
             released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
         let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };
@@ -347,7 +349,7 @@ where
             Err(error) => error,
             Ok(channel) => {
                 let rpc = Rpc::new(channel).max_decoding_message_size(max_reply_bytes());
-                // A request that must not be repeated gets all the remaining time.
+                // A request that cannot be retried waits for this controller until the overall deadline.
                 let until = if repeat == Repeat::Idempotent {
                     deadline.min(Instant::now() + controllers.timers.attempt_timeout())
                 } else {

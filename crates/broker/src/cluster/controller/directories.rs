@@ -16,8 +16,8 @@ const MAX_BATCH: usize = 1000;
 const RETRY: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The queue of replica-to-directory assignments to report to the controller, because the metadata has no log directory
-/// or the wrong one for these replicas.
+/// The replicas whose log directory has to be reported to the controller, because the metadata has no directory or the
+/// wrong directory for them.
 #[derive(Default)]
 pub(super) struct UnreportedDirectories {
     waiting: Mutex<BTreeMap<TopicIdPartition, DirectoryId>>,
@@ -115,7 +115,7 @@ mod tests {
         unknown.note(at(2), directory(2), directory(1));
         let batch = unknown.batch();
         assert_eq!(batch, BTreeMap::from([(at(1), directory(1)), (at(2), directory(2))]));
-        // While the report is under way, one replica moves and the other one's directory fails.
+        // While the report is in flight, replica 1 moves to another directory and the directory of replica 2 fails.
         unknown.note(at(1), directory(3), DirectoryId::ZERO);
         unknown.remove_reported(&batch, &BTreeSet::from([directory(2)]));
         assert_eq!(unknown.batch(), BTreeMap::from([(at(1), directory(3)), (at(2), directory(2))]));

@@ -86,8 +86,8 @@ fn results(reply: pb::AlterPartitionReply) -> Result<Vec<IsrChangeResult>, IsrCh
     if let Err(error) = super::client::check(reply.error_code) {
         return Err(IsrChangeFailure::NotTaken(error.to_string()));
     }
-    // The controller has processed the request. If its response is malformed, the outcome is unknown until it appears
-    // in the metadata.
+    // The controller has processed the request. If the response is malformed, the outcome is unknown until the ISR
+    // change appears in the metadata.
     let unreadable = |error: ConvertError| IsrChangeFailure::Unknown(format!("its response is malformed: {error}"));
     reply.results.into_iter().map(result).collect::<Result<_, _>>().map_err(unreadable)
 }

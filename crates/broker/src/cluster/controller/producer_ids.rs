@@ -12,7 +12,7 @@ use crate::coordinator::NewProducerId;
 pub struct ProducerIds {
     controller: ControllerClient,
     block: Mutex<Range<i64>>,
-    /// Held while a block is fetched, so that concurrent new producers need only one block.
+    /// Held while a block is fetched, so that concurrent callers of `next` do not each fetch a block.
     refill: tokio::sync::Mutex<()>,
 }
 

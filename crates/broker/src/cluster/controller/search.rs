@@ -16,13 +16,14 @@ use super::timers::{MIN_BACKOFF, Timers};
 /// The minimum time that must remain before the deadline to start an attempt. A shorter attempt could time out, which
 /// leaves its outcome unknown.
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
-/// After a controller fails to respond, searches try it last for this long.
+/// For this long after a controller fails to respond, a `Search` tries the other controllers first.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// How long this broker keeps waiting for a metadata update or a response from an inactive controller. Some lag is
-/// normal: inactive controllers learn of a commit only with the active controller's next message.
+/// How long this broker keeps waiting for a metadata update or a response from a controller that is not the active one.
+/// The wait is not zero because inactive controllers normally lag: they learn of a commit only with the active
+/// controller's next message.
 const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The maximum size of a controller's response. It must fit a CreateTopics response with all configs of 10,000 topics.
@@ -45,7 +46,7 @@ pub(crate) enum Purpose {
 pub(crate) enum AttemptError {
     /// The controller is not active. It may know the address of the active one.
     NotActive(Option<String>),
-    /// The request was not sent, or was rejected unread.
+    /// The request was not sent, or the controller rejected it without processing it.
     Unsent(String),
     /// The request was rejected for a reason that applies to every controller.
     Denied(String),
@@ -62,15 +63,15 @@ pub(crate) struct Controllers {
     active: watch::Sender<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
     committed: watch::Sender<u64>,
-    /// When each controller last failed to respond, so that searches try it last and ignore redirects to it. Entries
-    /// older than `FAILED_LATELY` are removed at the start of each round.
+    /// When each controller last failed to respond. A search tries these controllers last and ignores redirects to
+    /// them. Entries older than `FAILED_LATELY` are removed when a search starts a new pass over the controllers.
     failures: Mutex<HashMap<String, Instant>>,
 }
 
 /// The state of one request's search for the active controller. The last known active controller is tried first, then
 /// any address that an inactive controller redirects to (a hint), then all other controllers.
 pub(crate) struct Search {
-    /// The controllers still to be tried in this round.
+    /// The controllers still to be tried in the current round. A round tries each configured controller once.
     round: VecDeque<String>,
     round_started: Option<Instant>,
     /// The pause before this round.
@@ -119,8 +120,8 @@ impl Controllers {
         }
         if search.round.is_empty() {
             if let Some(started) = search.round_started {
-                // Reset the backoff after a long round, because that round either had a working stream or already
-                // waited for timeouts.
+                // Reset the backoff if the last round took `FAILED_LATELY` or longer. Such a round either had a working
+                // stream for a while or has already waited for timeouts.
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
@@ -161,7 +162,7 @@ impl Controllers {
         Ok(channel)
     }
 
-    /// Records that this controller responded as the active one.
+    /// Records that the controller at `address` responded as the active controller.
     pub(crate) fn on_response(&self, address: &str) {
         self.failures.lock().remove(address);
         self.active.send_if_modified(|active| {
@@ -178,7 +179,7 @@ impl Controllers {
     pub(crate) async fn replaced(&self, address: &str) {
         let is_other = |active: &Option<String>| active.as_deref().is_some_and(|active| active != address);
         let mut active = self.active.subscribe();
-        // The sender is a part of `self`, so the wait cannot fail.
+        // `wait_for` cannot fail, because `self` owns the channel's sender.
         while active.wait_for(is_other).await.is_ok() {
             tokio::time::sleep(OUTDATED_AFTER).await;
             if is_other(&active.borrow()) {
@@ -197,7 +198,7 @@ impl Controllers {
     pub(crate) async fn outdated(&self, address: &str, received: impl Fn() -> u64) {
         let mut committed = self.committed.subscribe();
         loop {
-            // The sender is a part of `self`, so the wait cannot fail.
+            // `wait_for` cannot fail, because `self` owns the channel's sender.
             let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
             tokio::time::sleep(OUTDATED_AFTER).await;
             if received() < wanted && self.active.borrow().as_deref().is_some_and(|active| active != address) {
@@ -210,7 +211,8 @@ impl Controllers {
     /// controller, the search tries that address next.
     pub(crate) fn on_failure(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         self.active.send_if_modified(|active| active.take_if(|active| active == address).is_some());
-        // A forwarding connection is slow to detect a dead controller, so it is kept only for the active controller.
+        // Close the `Forwarding` connection to this controller. Such a connection is slow to detect a dead controller,
+        // so it is kept open only to the active controller.
         self.channels.lock().remove(&(Purpose::Forwarding, address.to_owned()));
         match error {
             // Ignore a redirect to a controller that has just failed, or from a controller to itself.

@@ -27,8 +27,9 @@ impl Timers {
         2 * self.silence_limit()
     }
 
-    /// The backoff that follows `previous`, which is zero before the first retry. Random jitter shortens it by up to a
-    /// third, so that brokers that lost their controller together do not retry together.
+    /// Returns the next backoff, given the `previous` one (zero for the first retry). Random jitter shortens the
+    /// backoff by up to a third, so that brokers that lost their controller at the same time do not retry at the same
+    /// time.
     pub(super) fn backoff_after(self, previous: Duration) -> Duration {
         let max = (self.session_timeout / 40).clamp(MIN_BACKOFF, MAX_BACKOFF);
         let backoff = Backoff { initial: MIN_BACKOFF, max }.after(previous);

@@ -15,20 +15,21 @@ use tonic::{Request, Response, Status, Streaming};
 type Reply<T> = Result<Response<T>, Status>;
 type Responses<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-/// What the fake controller does, and what it was asked.
+/// The configured behavior of the fake controller, and the requests that it has received.
 pub(super) struct Script {
     pub(super) active: bool,
     pub(super) hint: Option<String>,
     pub(super) registration: RegisterBrokerReply,
     /// The response to heartbeats; with `None`, the controller never responds.
     pub(super) heartbeat: Option<BrokerHeartbeatReply>,
-    /// Updates for each metadata stream, one list per stream; streams beyond the lists get none.
+    /// The updates to send on each metadata stream, one list per stream. Once the lists are used up, new streams get no
+    /// updates.
     pub(super) feeds: Vec<Vec<MetadataUpdate>>,
     /// The response to forwarded requests; with `None`, the controller never responds.
     pub(super) forwarded: Option<ForwardReply>,
     /// Whether the controller acts as an earlier version, which does not know `Forward`.
     pub(super) is_earlier: bool,
-    /// The response to `Administer`; with `None`, the controller never responds.
+    /// The response to `Administer`; with `None`, the controller rejects the request.
     pub(super) administered: Option<AdministerReply>,
     pub(super) registrations: Vec<RegisterBrokerRequest>,
     pub(super) heartbeats: Vec<BrokerHeartbeat>,
@@ -55,7 +56,7 @@ impl Default for Script {
     }
 }
 
-/// A controller on a port of its own; gone when dropped.
+/// A fake controller that listens on its own port. It stops when dropped.
 pub(super) struct FakeController {
     pub(super) address: SocketAddr,
     shared: Shared,

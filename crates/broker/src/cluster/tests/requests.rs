@@ -51,7 +51,8 @@ async fn the_hint_of_a_passive_controller_is_followed() {
 async fn the_search_goes_on_until_somebody_is_active() {
     let first = FakeController::start(Script { active: false, ..responding() });
     let second = FakeController::start(Script { active: false, ..responding() });
-    // Each controller names the other as active. The client must neither spin nor give up before one of them is.
+    // Each controller redirects to the other. The client must keep retrying, without spinning, until one becomes
+    // active.
     first.script(|script| script.hint = Some(second.address.to_string()));
     second.script(|script| script.hint = Some(first.address.to_string()));
     let client = client(vec![first.endpoint(), second.endpoint()]);

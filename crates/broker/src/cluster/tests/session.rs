@@ -179,7 +179,7 @@ async fn a_session_outlives_a_controller_that_is_silent_for_a_while() {
     responses.wait_for(|responses| *responses > 0).await.unwrap();
     controller.script(|script| script.heartbeat = None);
     let sent = controller.script(|script| script.heartbeats.len());
-    // The stream is given up and opened again.
+    // The broker abandons the unresponsive heartbeat stream and opens a new one.
     controller.until(|script| script.heartbeats.len() > sent + 30).await;
     let before = *responses.borrow_and_update();
     controller.script(|script| script.heartbeat = Some(BrokerHeartbeatReply::default()));
@@ -224,7 +224,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
 async fn a_broker_with_missing_replicas_registers_again() {
     let controller = FakeController::start(Script::default());
     let mut running = run(&controller);
-    // After the first heartbeat response, the broker's replicas know the registration.
+    // Wait for the first heartbeat response, so that `on_registered` cannot clear the `missing` value set below.
     running.epochs.responses.subscribe().wait_for(|responses| *responses > 0).await.unwrap();
     let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition };
     *running.epochs.missing.lock() = MissingReplicas { gone: [at(0)].into(), unconfirmed: [at(1)].into() };

@@ -18,7 +18,7 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
 use crate::reserved_read::read_reserved;
 
-/// From this version on a request has a limit for the whole response, and one batch may exceed it (KIP-74).
+/// From this version on a request has a size limit for the whole response. The first batch may exceed it (KIP-74).
 const RESPONSE_LIMIT_FROM: i16 = 3;
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 6;
@@ -86,7 +86,7 @@ pub(super) struct PartitionRead {
 
 pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 
-/// The result of one pass over the partitions that may have new data.
+/// The result of one pass, in which the fetch reads each partition that may have new data.
 #[derive(Default)]
 struct Pass {
     /// The bytes of all records in the response, including those of earlier passes.
@@ -94,14 +94,14 @@ struct Pass {
     /// Whether to respond immediately, because a partition has an error, a diverging epoch or a preferred read replica.
     is_urgent: bool,
     has_remote_records: bool,
-    /// Whether records are still being loaded from object storage, or are delayed.
+    /// Whether records are still being loaded from object storage, or are held back by `delivery.delay.ms`.
     is_pending: bool,
-    /// Whether records were left out because the response budget had no space for them.
+    /// Whether records were left out because the broker's memory budget for responses (`ResponseBudget`) was exhausted.
     lacks_memory: bool,
 }
 
 /// Reads the partitions that may have new data, until there is enough for a response or the deadline passes. `is_kept`
-/// means that the session outlives this request, so its next request can skip unchanged partitions.
+/// means that the fetch session outlives this request, so the session's next request can skip unchanged partitions.
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
@@ -109,8 +109,8 @@ pub(super) async fn read(
     is_kept: bool,
     memory: &mut Reservation,
 ) -> PartitionReads {
-    // Without a session, the first pass does not subscribe to partition changes, because subscribing has a cost and
-    // most requests never wait.
+    // Without a fetch session, the first pass does not watch the partitions for changes (`watches`). Watching has a
+    // cost, and most requests never wait.
     let mut reader = Reader {
         ctx,
         params,
@@ -140,7 +140,8 @@ pub(super) async fn read(
             return reader.responses;
         }
         if !reader.watches {
-            // Read again before waiting, because records committed before the watches exist would cause no wakeup.
+            // Start watching the partitions and read them again before waiting. Records that were committed before the
+            // watching started cause no wakeup.
             reader.watches = true;
             continue;
         }
@@ -163,12 +164,14 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Reads each partition that is due (may have new data) once, within the size limits. A watched partition that has
-    /// nothing more to read is skipped until it changes. An incremental fetch stops when its response is full.
+    /// Reads each partition that is due (may have new data) once, within the size limits. A partition that was read to
+    /// its end is skipped until `session.waiter` reports a change. An incremental fetch stops when its response is
+    /// full.
     async fn read_due(&mut self, session: &mut Session) {
         let Reader { ctx, params, .. } = *self;
         self.pass = Pass { bytes: self.pass.bytes, ..Pass::default() };
-        // Only the first pass may stop early, because later passes have to recheck all earlier results.
+        // Only the first pass may stop when the response is full. A later pass has to recheck every partition that is
+        // already in `responses`.
         let may_stop = params.is_incremental && self.responses.is_empty();
         let mut unfinished = Vec::new();
         let mut is_full = false;
@@ -210,8 +213,8 @@ impl Reader<'_> {
         session.partitions.put_back(&unfinished);
     }
 
-    /// Reads a partition, and returns the records of the earlier pass followed by the new records. The caller adds
-    /// their combined size to `pass.bytes`.
+    /// Reads a partition, and returns the records in `earlier` (from previous passes) followed by the new records. The
+    /// caller adds their combined size to `pass.bytes`.
     async fn read_partition(
         &mut self,
         at: Result<TopicIdPartition, ErrorCode>,
@@ -234,7 +237,7 @@ impl Reader<'_> {
         if response.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
             && earlier.take().is_some()
         {
-            // The records were deleted while the fetch waited.
+            // The records in `earlier` were deleted from the log while the fetch waited.
             response.result = Err(ErrorCode::OffsetOutOfRange);
         }
         if let (Some(earlier), Ok(more)) = (earlier, &mut response.result) {
@@ -243,7 +246,7 @@ impl Reader<'_> {
         response
     }
 
-    /// Reads the records after `earlier`, within the client's limits and the response budget.
+    /// Reads the records that follow `earlier`, within the client's size limits and the memory budget for responses.
     async fn read_more(
         &mut self,
         at: TopicIdPartition,
@@ -303,7 +306,7 @@ fn limit_of(partition: &FetchPartition) -> usize {
     partition.partition_max_bytes.max(0) as usize
 }
 
-/// Puts the records of an earlier read before those of the read that continued it.
+/// Inserts the records of `earlier` before those of `more`, which is the next read of the same partition.
 fn prepend(mut earlier: Fetched, more: &mut Fetched) {
     append_records(&mut earlier, std::mem::take(&mut more.chunks));
     more.pinned = earlier.pinned;
@@ -353,7 +356,7 @@ fn error_for_version(version: i16, code: ErrorCode) -> ErrorCode {
     }
 }
 
-/// Converts an epoch of the protocol, where -1 means "not given".
+/// Converts a leader epoch from a request to an `Option`. The protocol uses -1 for "not given".
 fn epoch(value: i32) -> Option<LeaderEpoch> {
     (value >= 0).then_some(LeaderEpoch(value))
 }

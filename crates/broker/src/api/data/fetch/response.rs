@@ -14,7 +14,7 @@ use crate::api::fetch_sessions::{Fetch, TopicKey};
 const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
-/// Builds the response and keeps the session for the client's next request.
+/// Builds the response, and returns the fetch session to the cache for the client's next request.
 pub(super) fn build_response(
     ctx: &Context,
     mut fetch: Fetch<'_>,

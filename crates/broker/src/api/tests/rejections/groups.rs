@@ -5,7 +5,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeat
 
 use super::*;
 
-/// A coordinator whose group has an offset of `orders` and no members.
+/// Creates a broker on which `GROUP` has a committed offset for `orders` and no members.
 pub(super) async fn with_offset() -> SoleBroker {
     let sole = coordinator();
     let commit = message!(offset_commit::OffsetCommitRequest {

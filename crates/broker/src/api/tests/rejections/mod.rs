@@ -1,10 +1,13 @@
-//! Every permission that a request needs, denied one at a time.
+//! Authorization tests that deny each permission that a request needs, one at a time.
 //!
-//! A table has a request and its version, then a row for each denial: the denied permissions, and what the response
-//! must look like. A row with several permissions means that any one of them is enough. The codes are Kafka's: 29 for
-//! topics, 30 for groups, 31 for the cluster, 53 for transactional ids.
+//! Each `table!` entry has a request and its version, followed by one row per denial. A row lists the denied
+//! permissions and a check of the response. If a row lists several permissions, any one of them authorizes the request.
+//!
+//! The error codes are Kafka's authorization errors: 29 for topics, 30 for groups, 31 for the cluster, and 53 for
+//! transactional ids.
 
-/// Sets fields of a message. `[{ .. }]` is a list of one item; a string also fills an option or a list.
+/// Sets fields of a message. `[{ .. }]` stands for a list with one item. A string can also be given for an
+/// `Option<Str>` or a list of strings.
 macro_rules! fill {
     ($message:expr, {}) => { let _ = &mut $message; };
     ($message:expr, { $field:ident: [{ $($item:tt)* }] $(, $($rest:tt)*)? }) => {
@@ -17,7 +20,7 @@ macro_rules! fill {
     };
 }
 
-/// A message with these fields, and defaults in the others.
+/// Builds a message with the given fields. All other fields have their default values.
 macro_rules! message {
     ($module:ident::$name:ident $fields:tt) => {{
         let mut message = raftsman_protocol::messages::$module::$name::default();
@@ -26,7 +29,7 @@ macro_rules! message {
     }};
 }
 
-/// Checks every row, in order, and fails with all rows that do not hold.
+/// Runs `check` for every row, in order, and then panics with a list of all rows that failed.
 macro_rules! table {
     ($broker:expr; $(
         $module:ident::$name:ident $version:literal $fields:tt
@@ -85,14 +88,14 @@ const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
 type Right = (Operation, Resource<'static>);
 
 thread_local! {
-    /// The permissions that this thread's tables have checked.
+    /// The permissions that `table!` has tested on this thread.
     static CHECKED: RefCell<Vec<(ApiKey, (Operation, ResourceType))>> = const { RefCell::new(Vec::new()) };
-    /// The requests of this thread's tables.
+    /// The requests that `table!` has sent on this thread, for `walk::walk` to resend.
     static STEPS: RefCell<Vec<walk::Step>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Runs all tables on this thread, to show that handlers check every permission in their registry entries. Then resends
-/// the tables' requests as a caller without permissions.
+/// Runs all `table!` tests on this thread, to show that they cover every permission in the API registry. Then resends
+/// their requests as a caller without permissions.
 #[test]
 fn every_permission_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     cluster::cluster();
@@ -120,8 +123,8 @@ fn every_permission_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     walk::walk(&STEPS.take());
 }
 
-/// A broker that leads `orders` and has all coordinators. It knows no controller, so controller requests fail
-/// immediately.
+/// Creates a broker that leads `orders` and runs all coordinators. The broker has no controller address, so its
+/// requests to the controller fail immediately.
 fn coordinator() -> SoleBroker {
     let mut sole = SoleBroker::with_authorizer(&[], Authorizer::standard(AuthorizerSettings::default()));
     sole.support(features::SUPPORTED);
@@ -147,8 +150,8 @@ fn deny(broker: &TestBroker, user: &'static str, permissions: &[Right]) {
     change_metadata(broker, |image| image.allow_all_but(user, permissions));
 }
 
-/// Checks a row: the request is denied without the permissions, but not if the client keeps one of them or if they are
-/// denied to another user. Returns the unexpected responses.
+/// Checks one row of a `table!`. The request must be denied if the client lacks all `permissions`. It must not be
+/// denied if the client keeps one of them, or if only another user lacks them. Returns the unexpected responses.
 async fn check<R: Request<Response: Debug>>(
     broker: &TestBroker,
     request: &dyn Fn() -> R,
@@ -196,7 +199,7 @@ async fn prepare<R: Request<Response: Debug>>(
     }
 }
 
-/// Whether a bit field of authorized operations has all operations on the resource but this one.
+/// Whether the authorized-operations bit field `bits` has every operation on `resource` except `missing`.
 fn lacks_only(bits: i32, missing: Operation, resource: Resource<'_>) -> bool {
     let others = resource.operations().iter().filter(|operation| **operation != missing);
     bits == others.map(|operation| 1 << *operation as u8).sum::<i32>()

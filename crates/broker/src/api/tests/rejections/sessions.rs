@@ -70,7 +70,7 @@ async fn a_share_session_belongs_to_its_principal_and_ends_reading_with_the_righ
     assert_eq!(broker.ask(&next(1), 2).await.unwrap().responses[0].partitions[0].error_code, 29);
 }
 
-/// The client that uses the stolen producer id may write to the topic and to a transactional id of its own.
+/// The stolen producer id is rejected even though the thief may write to the topic and has its own transactional id.
 #[tokio::test]
 async fn a_stolen_producer_id_is_useless() {
     let sole = coordinator();
@@ -118,7 +118,8 @@ async fn a_stolen_producer_id_is_useless() {
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0, "the owner goes on after a reconnect");
 }
 
-/// A node's own user may send inter-broker requests, although there are no ACLs and that user is not a super user.
+/// The user that a node authenticates as (`own_users`) may send inter-broker requests, even without ACLs and without
+/// being a super user.
 #[tokio::test]
 async fn a_nodes_own_user_may_ask_what_brokers_ask_each_other() {
     let settings = AuthorizerSettings { own_users: [CLIENT.into()].into(), ..Default::default() };

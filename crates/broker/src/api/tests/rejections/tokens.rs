@@ -1,4 +1,5 @@
-//! Delegation tokens. The permission tables cannot cover them, because their anonymous client is always rejected.
+//! Authorization tests for delegation tokens. They cannot use `table!`, because its client is anonymous and the token
+//! APIs always reject anonymous clients.
 
 use bytes::Bytes;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, MetadataRecord};
@@ -28,7 +29,7 @@ fn authenticate(broker: &TestBroker, caller: Caller) {
     *broker.client.lock() = Box::new(LoggedIn(client(&broker.state, std::time::Instant::now()), caller));
 }
 
-/// A broker with the token `id` of `ann`, whose listener calls unknown clients `guest`.
+/// Creates a broker that has a token with the id `id` and the owner `ann`. The listener's default principal is `guest`.
 fn with_token(key: Option<&str>) -> TestBroker {
     let token = DelegationToken {
         digest: token_digest(&TokenKey::new("key").hmac("id")),
@@ -51,7 +52,7 @@ fn with_token(key: Option<&str>) -> TestBroker {
     TestBroker::new(image, BrokerConfig { listeners: vec![listener], token_key: key.map(TokenKey::new), ..config })
 }
 
-/// The error code and the number of tokens.
+/// Sends DescribeDelegationToken as `caller`. Returns the error code and the number of tokens in the response.
 async fn describe(broker: &TestBroker, caller: Caller, request: &DescribeDelegationTokenRequest) -> (i16, usize) {
     authenticate(broker, caller);
     let response = broker.ask(request, 3).await.unwrap();

@@ -1,5 +1,6 @@
-//! Sends the requests of all tables, in every version that can hold them, as a caller without any permission. Nothing
-//! may change, and no response may show whether a name exists.
+//! Resends the requests of all `table!` tests as a caller without any permission, in every version that can encode
+//! them. The broker's state must not change, and no response may reveal whether a topic, group or transactional id
+//! exists.
 
 use std::time::Instant;
 
@@ -26,7 +27,7 @@ const OPEN: &[ApiKey] = &[
     ApiKey::PushTelemetry,
 ];
 
-/// The APIs that only the active controller checks. The controller's tests cover them.
+/// The APIs whose permissions only the active controller checks. The controller's tests cover them.
 const FORWARDED: &[ApiKey] = &[
     ApiKey::AddRaftVoter,
     ApiKey::AlterClientQuotas,
@@ -103,7 +104,7 @@ async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps:
 
 /// Calls the broker's gRPC services without permissions. The controller crate tests its own services.
 async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
-    // The service authorizes with the replicas' metadata.
+    // The replication service checks ACLs in the replicas' copy of the metadata, so update that copy.
     broker.state.replicas.publish(&Default::default(), &broker.state.metadata.load());
     let replication = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
     let mut service = tonic::service::Routes::new(replication).add_service(broker.state.schemas.server());
@@ -118,7 +119,8 @@ async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     failures
 }
 
-/// Replaces existing names with missing names. This also exposes a response that leaks a name the request did not have.
+/// Replaces each existing name in a frame with its nonexistent counterpart from `NAMES`. If a response leaks a name
+/// that was not in the request, the replacement makes the comparison in `walk_listener` fail.
 fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for (existing, missing) in NAMES {
@@ -129,7 +131,8 @@ fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Coordinators keep all durable state in logs, so the logs' offsets show their changes too.
+/// Summarizes the broker's state, to detect changes. The log offsets also reveal changes in coordinators, which keep
+/// all durable state in logs.
 async fn state_of(broker: &TestBroker) -> String {
     let state = &broker.state;
     let log = |topic_id| {
