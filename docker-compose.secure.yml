@@ -4,7 +4,7 @@
 # node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.
 # The schema registry is at https://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), with the same logins.
 # With a registry of your own at 8081, set REGISTRY_LISTENER=none and REGISTRY_PORT=8381.
-# The HTTP proxy is at port 8082 of every node, with HTTPS and the same logins. On this host it takes a free port, or PROXY_PORT.
+# The REST proxy is at port 8082 of every node, with HTTPS and the same logins. On this host it takes a free port, or PROXY_PORT.
 # For convenience all nodes see that whole volume, with the authority's key. In production give each node only its own folder.
 
 # The data must not be mixed with that of docker-compose.yml, which has no administrator. Hence other names for the volumes.

@@ -5,7 +5,7 @@
 # The schema registry is at http://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), and
 # for containers at port 8081 of every node.
 # With a registry of your own at 8081: REGISTRY_LISTENER=none REGISTRY_PORT=8381 docker compose up.
-# The HTTP proxy is at port 8082 of every node. On this host it takes a free port, which `docker compose port node1 8082`
+# The REST proxy is at port 8082 of every node. On this host it takes a free port, which `docker compose port node1 8082`
 # shows, or PROXY_PORT.
 # With `docker compose --profile metrics up` Prometheus and Grafana run, too: http://127.0.0.1:3000 has a dashboard, and
 # http://127.0.0.1:9090/alerts the alerts.
