@@ -1,5 +1,5 @@
-//! Incidents for the operator's log. State machines report them, and the driver logs them once the
-//! records of the same event are written.
+//! Events that appear in the broker's application log. A state machine reports an incident, and the broker logs it once
+//! the records of the same step are appended.
 
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
@@ -7,8 +7,8 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::ProducerId;
 
-/// Something that happened to a group or a transactional id. Its text is one line: names from clients are quoted and
-/// escaped.
+/// Something that happened to a group or a transactional id. Its `Display` text is always one line, because names from
+/// clients are quoted and escaped.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Incident {
     /// A group starts a rebalance. Further changes before the next assignment are not reported.
@@ -23,7 +23,7 @@ pub enum Incident {
         missed: Missed,
         timeout: Duration,
     },
-    /// A group with members has changed between the classic protocol and the new one.
+    /// A group with members has switched between the classic protocol and the consumer protocol (KIP-848).
     ProtocolChanged {
         group: Str,
         is_classic: bool,
@@ -51,8 +51,8 @@ pub enum Incident {
         client_id: Str,
         host: Str,
     },
-    /// Partitions are not added, because the transaction's record would exceed the maximum record size of
-    /// `__transaction_state`.
+    /// An AddPartitionsToTxn request is rejected, because the transaction's record would exceed the maximum record size
+    /// of `__transaction_state`.
     TransactionTooLarge {
         id: Str,
         partitions: usize,
@@ -66,7 +66,7 @@ pub enum Incident {
 /// A member of a group, and its client.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Client {
-    /// Empty for a new member that has no id yet.
+    /// The member id. Empty for a new member that has no id yet.
     pub member: Str,
     pub client_id: Str,
     pub host: Str,
@@ -79,8 +79,7 @@ pub enum RebalanceCause {
     /// A member has changed its subscription, or asks for a rebalance. Classic members may give a reason (KIP-800).
     Changed(Client, Option<Str>),
     TopicsChanged,
-    /// The topics, settings or tasks of a streams group have changed. Tasks also move when they are
-    /// warmed up.
+    /// The topics or settings of a streams group have changed, or a warm-up task has caught up.
     TasksChanged,
 }
 
@@ -94,7 +93,7 @@ pub enum Missed {
 }
 
 impl Incident {
-    /// The plural name of this kind of incident, for summaries in the log.
+    /// Returns a plural noun for this kind of incident, such as `rebalances`, for summary lines in the application log.
     pub fn kind(&self) -> &'static str {
         match self {
             Incident::Rebalance { .. } => "rebalances",

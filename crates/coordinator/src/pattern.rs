@@ -1,9 +1,9 @@
 use raftsman_metadata::NamePattern;
 use regex::bytes::{Regex, RegexBuilder};
 
-/// A client's regular expression, which has to match a whole name. Its syntax is RE2's. If RE2 rejects an expression,
-/// the syntax of the `regex` crate is tried, because earlier releases accepted that syntax and clients or stored
-/// subscriptions may still use it.
+/// A client's regular expression, which must match a whole name. It is parsed with RE2 syntax. If that fails, the
+/// syntax of the `regex` crate is tried, because earlier releases accepted it, and clients or stored subscriptions may
+/// still use it.
 #[derive(Debug, Clone)]
 pub struct ClientPattern(Syntax);
 
@@ -14,10 +14,10 @@ enum Syntax {
 }
 
 impl ClientPattern {
-    /// Compiles an expression for names of topics, which are ASCII.
+    /// Compiles an expression that matches topic names. Topic names are ASCII, so Unicode support is off.
     ///
     /// # Errors
-    /// The expression is valid in neither syntax. The message is RE2's reason.
+    /// Returns the RE2 error message if the expression is valid in neither syntax.
     pub fn of_topics(pattern: &str) -> Result<ClientPattern, String> {
         let syntax = NamePattern::of_topics(pattern).map(Syntax::Re2);
         syntax.or_else(|reason| whole(&without_quotes(pattern), false).ok_or(reason)).map(ClientPattern)
@@ -28,8 +28,8 @@ impl ClientPattern {
     /// # Errors
     /// As for [`ClientPattern::of_topics`].
     pub fn of_ids(pattern: &str) -> Result<ClientPattern, String> {
-        // The pattern is compiled alone first: an unbalanced bracket could pair with the ones that
-        // `whole` adds.
+        // Compile the bare pattern first to reject unbalanced parentheses, which could otherwise pair with the
+        // parentheses that `whole` adds.
         let rust = || Regex::new(pattern).ok().and_then(|_| whole(pattern, true));
         NamePattern::new(pattern).map(Syntax::Re2).or_else(|reason| rust().ok_or(reason)).map(ClientPattern)
     }

@@ -36,14 +36,14 @@ fn read<M: Message>(bytes: Bytes) -> Option<M> {
     M::decode(&mut r, version).ok()
 }
 
-/// Reads the version, capped at the newest known one. That is safe because versions only append
-/// fields.
+/// Reads the version prefix. A version newer than this release knows is read as the newest known version, which is safe
+/// because newer versions only append fields.
 fn known_version<M: Message>(r: &mut Reader) -> Option<i16> {
     let version = r.i16().ok().filter(|version| *version >= 0)?;
     Some(min(version, *M::VERSIONS.end()))
 }
 
-/// Writes an assignment for a member with this subscription, in the subscription's version.
+/// Encodes `partitions` as an assignment, in the protocol version of the member's encoded `subscription`.
 pub(super) fn assignment_bytes(partitions: &Partitions, subscription: Bytes, image: &MetadataImage) -> Option<Bytes> {
     let version = known_version::<ConsumerProtocolAssignment>(&mut Reader::new(subscription))?;
     let existing = partitions.iter().filter_map(|(id, indexes)| Some((image.topic(TopicId(*id))?, indexes)));
@@ -55,7 +55,7 @@ pub(super) fn assignment_bytes(partitions: &Partitions, subscription: Bytes, ima
     versioned(&value, version).ok()
 }
 
-/// Writes a subscription to these topics.
+/// Encodes a subscription to `topics` in the newest protocol version.
 pub(super) fn subscription_bytes(topics: Vec<Str>) -> Bytes {
     let value = ConsumerProtocolSubscription { topics, ..ConsumerProtocolSubscription::default() };
     versioned(&value, *ConsumerProtocolSubscription::VERSIONS.end()).unwrap_or_default()

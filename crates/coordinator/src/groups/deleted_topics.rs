@@ -13,20 +13,22 @@ use super::{EventContext, Subject, Timer};
 use crate::ClientPattern;
 use crate::runtime::DeletedTopic;
 
-/// How many deleted topics are remembered.
+/// The maximum length of `DeletedTopics::recent`.
 const MAX_RECENT: usize = 1_000;
 /// The backoff before a rejected write is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Cleans up after a topic deletion: deletes the topic's committed offsets, and marks the streams tasks that read it
-/// for a restart. One write covers all groups. If the log rejects that write, each group is retried separately.
+/// Cleans up after a topic deletion: deletes the topic's committed offsets, and marks the streams tasks that read the
+/// topic as `OUTDATED`, so that they restart. The records of all groups go into one write. If the log rejects that
+/// write, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
     recent: VecDeque<DeletedTopic>,
-    /// The deleted topics that the current event cleans up after, kept for a retry in case the log rejects the write.
+    /// The deleted topics whose cleanup records the current event writes. Kept for a retry if the log rejects the
+    /// write.
     writing: Vec<DeletedTopic>,
-    /// For each group whose write awaits a retry, the deleted topics whose records are still to be written.
+    /// For each group whose cleanup write was rejected, the deleted topics to clean up in the retry.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,
 }
 
@@ -53,7 +55,8 @@ impl DeletedTopics {
         self.writing = topics;
     }
 
-    /// Schedules a retry if the records that the log has rejected were about deleted topics. Returns whether they were.
+    /// Called when the log has rejected a write. If the write was a cleanup after deleted topics, schedules a retry and
+    /// returns true.
     pub fn retry_later(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> bool {
         if self.writing.is_empty() {
             return false;
@@ -70,7 +73,7 @@ impl DeletedTopics {
         true
     }
 
-    /// Whether a topic of this name was deleted, and the group's records for that deletion still await a retry.
+    /// Whether the topic `name` was deleted, and the group's cleanup for that topic still awaits a retry.
     pub fn is_unwritten(&self, group_id: &Str, name: &Str) -> bool {
         self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
     }
@@ -89,8 +92,9 @@ impl DeletedTopics {
         held
     }
 
-    /// The partitions of deleted topics that a member's outdated tasks read. The `OUTDATED` mark does not name the
-    /// topic, so all inputs of a task are returned if none of them is known to be deleted.
+    /// Returns the partitions of deleted topics that a member's `OUTDATED` tasks read. The mark does not say which
+    /// topic was deleted. If none of a task's input topics is in `recent`, all input partitions of the task are
+    /// returned.
     pub fn outdated_inputs(&self, group: &StreamsGroup, member: &streams::Member) -> BTreeSet<(Str, i32)> {
         let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut partitions = BTreeSet::new();

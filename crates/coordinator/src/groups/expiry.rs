@@ -9,7 +9,7 @@ use super::offsets::{Retention, decide_expiry, pending_offsets};
 use super::{EventContext, Groups, Record, StoredGroup, Timer, consumer, streams};
 use crate::Incident;
 
-/// The number of records after which an offset expiry pass pauses, so that it does not block requests for long.
+/// An offset expiry pass pauses after writing this many records, so that it does not block requests for long.
 const RECORDS_PER_PASS: usize = 1_000;
 /// How long an unfinished offset expiry pass pauses to let other requests be served.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -73,9 +73,9 @@ impl Groups {
     }
 }
 
-/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store it.
-/// Kafka's records have no field for this time, so the target assignment's timestamp holds it. After the last member
-/// leaves, the group epoch is ahead of the assignment epoch. The first expiry pass that sees this advances the
+/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store that
+/// time. Kafka's records have no field for it, so it is stored as the target assignment's timestamp. When the last
+/// member leaves, the group epoch moves ahead of the assignment epoch. The next expiry pass then advances the
 /// assignment epoch, with `now` as the timestamp.
 fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
     if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {

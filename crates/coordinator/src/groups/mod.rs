@@ -66,7 +66,7 @@ pub struct Groups {
     /// Consumer groups in which a departed member's partitions are still unassigned.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, SoftState>,
-    /// For each share group, the deadline of the in-flight call that initializes its new partitions.
+    /// For each share group with a [`Call::InitializeSharePartitions`] in flight, the time at which the call times out.
     share_initializations: HashMap<Str, MonotonicTime>,
 }
 
@@ -83,7 +83,7 @@ pub enum Timer {
     Sync,
     /// A classic member's session ends.
     Session(Str),
-    /// A member id that was handed out expires unless a member has joined with it.
+    /// A pending member id, sent with MEMBER_ID_REQUIRED, expires because no client has joined with it.
     Pending(Str),
     /// A deadline of a member of a consumer, share or streams group.
     Member(Str, Wait),
@@ -98,7 +98,7 @@ pub enum Timer {
 pub enum Call {
     /// Create the internal topics of a streams group.
     CreateTopics(TopicsToCreate),
-    /// Asks the share coordinator to start a share group at the first offset of each of these new partitions.
+    /// Asks the share coordinator to set a share group's start offset to the beginning of each new partition.
     InitializeSharePartitions(NewSharePartitions),
 }
 
@@ -197,8 +197,9 @@ impl Machine for Groups {
         }
     }
 
-    /// Undoes or retries a rejected write. In-memory state is ahead of the log only for classic groups, protocol
-    /// upgrades and downgrades, and deleted topics.
+    /// Handles a write that the log rejected. Reschedules a cleanup after deleted topics, or else reloads the group
+    /// from the stored state. Only classic groups and protocol upgrades and downgrades need the reload, because they
+    /// change in-memory state before the write.
     fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
@@ -256,8 +257,8 @@ impl Groups {
         }
     }
 
-    /// Installs a new metadata image. Members see its effects with their next heartbeats. The first image after loading
-    /// provides the per-group settings, so all sessions are restarted with the timeouts from that image.
+    /// Installs a new metadata image. Members see its effects with their next heartbeats. Per-group session timeouts
+    /// are unknown until the first image after loading arrives, so that image restarts all session timers.
     fn on_topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
@@ -293,7 +294,7 @@ impl Groups {
         self.forget_if_vacant(ctx.state, group_id);
     }
 
-    /// Whether a group of any kind has this name.
+    /// Whether a group of any type has this group id.
     fn has_group(&self, state: &State, group_id: &str) -> bool {
         self.classic.contains_key(group_id) || state.group(group_id).is_some()
     }
@@ -301,7 +302,8 @@ impl Groups {
     /// Drops a classic group that has neither members nor a stored record.
     fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
         let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
-        // Keep a group whose generation is above 0, because its first record may still be in flight.
+        // `is_untouched` is false once the generation is above 0. Such a group is kept, because the write of its first
+        // record may still be in flight.
         if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
             self.classic.remove(group_id);
         }

@@ -1,9 +1,9 @@
 //! How often members of consumer, share and streams groups send heartbeats.
 //!
 //! Members learn of changes only from heartbeat responses, so the interval is short during a rebalance and grows
-//! afterwards. The interval must stay longer than a heartbeat's round trip. While a response is overdue, Kafka's
-//! clients spin, which delays the responses of other members in the same process, and librdkafka closes its connection.
-//! A member whose heartbeat is late therefore gets a longer interval.
+//! afterwards. The interval must stay longer than a heartbeat's round trip, because clients handle an overdue response
+//! badly. Kafka's clients busy-wait, which delays other members in the same process, and librdkafka closes its
+//! connection. A member whose heartbeat is late therefore gets a longer interval.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
 /// During a rebalance, the heartbeat interval is at least this duration times the number of members. This bounds the
 /// load from large groups.
 const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
-/// Controls how fast heartbeats slow down after a rebalance: the interval is roughly the time since the last assignment
-/// divided by this value. The interval starts short because one change is often followed by another.
+/// After a rebalance, the heartbeat interval is roughly the time since the last assignment divided by this value. The
+/// interval grows only gradually, because one rebalance is often followed by another.
 const CALMING: u32 = 10;
-/// A slow member's minimum interval is halved after its heartbeats have been on time for this long.
+/// A member's minimum interval (`Pace::least`) is halved after its heartbeats have been on time for this long.
 const RECOVERY: Duration = Duration::from_secs(5);
 
 /// The time between two heartbeats of a member while its group rebalances.
@@ -26,8 +26,8 @@ pub(super) fn settling_interval(members: usize) -> Duration {
     SETTLING_INTERVAL.max(BETWEEN_MEMBERS.saturating_mul(members))
 }
 
-/// The heartbeat interval after a rebalance. The interval grows by doubling, because Kafka's clients log each new
-/// value.
+/// The heartbeat interval after a rebalance. The interval grows in steps that double it, not continuously, because
+/// Kafka's clients log every change of the interval.
 pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Duration {
     let least = settling_interval(members);
     let times = u32::try_from((since_assignment / CALMING).as_millis() / least.as_millis()).unwrap_or(u32::MAX);
@@ -39,7 +39,7 @@ pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Du
 pub(super) struct Pace {
     interval: Duration,
     pub next_heartbeat: MonotonicTime,
-    /// The shortest interval that the member is believed to keep up with.
+    /// The member's minimum heartbeat interval. It grows when a heartbeat is late, and shrinks after `RECOVERY`.
     least: Duration,
     least_since: MonotonicTime,
 }

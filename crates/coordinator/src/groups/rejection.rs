@@ -65,7 +65,7 @@ impl Request {
             // Report success. The member's session timeout starts only once the group is loaded, so the member has
             // nothing to do.
             (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
-            // The current rebalance is lost: the member has to join again.
+            // A coordinator that is still loading has lost the rebalance in progress, so make the member rejoin.
             (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,
             (Request::OffsetFetch(_) | Request::StableOffsetFetch(_), ErrorCode::CoordinatorNotAvailable) => {
                 ErrorCode::NotCoordinator

@@ -98,7 +98,7 @@ pub(super) fn starts_epoch(record: &Record) -> bool {
     )
 }
 
-/// The member that a record adds, changes or removes, and whether it is a member afterwards.
+/// If the record adds, changes or removes a member, returns the member id and whether the member exists afterwards.
 fn membership(record: &Record) -> Option<(&Str, bool)> {
     match record {
         Record::Consumer { change: Change::Subscription(id, value), .. } => Some((id, value.is_some())),

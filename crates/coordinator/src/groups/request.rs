@@ -27,7 +27,7 @@ use crate::runtime::TransactionalProducer;
 /// A request to the group coordinator. The broker splits requests that name several groups.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
-    /// Joins a group.
+    /// Joins a group with the classic protocol.
     JoinGroup(JoinGroupRequest),
     /// Asks for the member's assignment. The leader's request carries the assignments of all members.
     SyncGroup(SyncGroupRequest),
@@ -35,12 +35,12 @@ pub enum Request {
     Heartbeat(HeartbeatRequest),
     /// Removes members.
     LeaveGroup(LeaveGroupRequest),
-    /// Stores offsets. Every topic has its name, and its id if known.
+    /// Stores offsets. Each topic in the request must have its name set, and also has its topic id if that is known.
     OffsetCommit(OffsetCommitRequest),
     /// Stores offsets that take effect when the producer's transaction commits. The group's partition of
-    /// `__consumer_offsets` is part of the transaction. The response is that of OffsetCommit.
+    /// `__consumer_offsets` is part of the transaction. The response is a [`Reply::OffsetCommit`].
     TxnOffsetCommit(TransactionalProducer, OffsetCommitRequest),
-    /// Reads offsets. Every topic has its name, and its id if known.
+    /// Reads offsets. Each topic in the request must have its name set, and also has its topic id if that is known.
     OffsetFetch(OffsetFetchRequestGroup),
     /// Like `OffsetFetch`, but an offset that an open transaction may change is rejected with UNSTABLE_OFFSET_COMMIT
     /// (KIP-447).
@@ -57,14 +57,14 @@ pub enum Request {
     ShareGroupHeartbeat(ShareGroupHeartbeatRequest),
     /// Describes a share group and its members.
     DescribeShareGroup(Str),
-    /// Adds or removes topics for which a share group has offsets, then lists those topics. Adding and removing require
-    /// a group without members.
+    /// Updates and returns the list of topics for which a share group has offsets. A non-empty update is rejected if
+    /// the group has members.
     ShareGroupTopics(Str, ShareTopicsChange),
     /// Joins, stays in or leaves a streams group (KIP-1071). The `Subscriber` identifies the client.
     StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Subscriber),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
-    /// Lists the partition's groups.
+    /// Lists the groups of this `__consumer_offsets` partition.
     ListGroups,
     /// Deletes a group with its offsets.
     DeleteGroup(Str),
@@ -108,8 +108,8 @@ pub struct ShareTopicsChange {
     pub removed: Vec<Uuid>,
 }
 
-/// A tuple of whether a share group is empty, its group epoch, and the topics that it has read. Each topic is given by
-/// its id, name and partitions.
+/// Whether a share group is empty, its group epoch, and the (id, name, partitions) of each topic for which the group
+/// may have offsets.
 pub type ShareGroupTopics = (bool, i32, Vec<(Uuid, Str, Vec<i32>)>);
 
 impl Request {

@@ -113,7 +113,8 @@ impl Groups {
             }
         }
         if request.member_id.is_empty() && streams_group(ctx.state, &request.group_id).is_some() {
-            // The streams group is empty, so a classic group takes over its name.
+            // `dispatch` has checked that the streams group is empty. Delete it, so that a classic group can use its
+            // id.
             let stored = ctx.state.group(&request.group_id).and_then(|stored| stored.streams.as_deref());
             let mut draft = streams::Draft::of(&request.group_id, stored);
             draft.dissolve();
@@ -170,8 +171,8 @@ impl Groups {
         let unknown = ErrorCode::UnknownMemberId;
         match self.classic.get_mut(&request.group_id) {
             Some(group) => group.leave(ctx, origin, request),
-            // The error is reported for each member, or at the top level in versions without a
-            // member list.
+            // The group does not exist. Report UNKNOWN_MEMBER_ID at the top level if the request has no member list
+            // (before version 3), and otherwise for each member.
             None if request.members.is_empty() => {
                 ctx.reply(origin.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
             }
@@ -261,8 +262,8 @@ impl Groups {
             }
             group => {
                 ctx.write(decide_delete_group(ctx.stored, group_id));
-                // A group with a record is removed when its tombstone is in the log. A group without a record is
-                // removed immediately, together with its unused member ids.
+                // A classic group with a stored record leaves `self.classic` when its tombstone is replayed. A group
+                // without a record gets no tombstone, so remove it now, together with its pending member ids.
                 if stored.is_none_or(|stored| stored.metadata.is_none())
                     && let Some(group) = group
                 {

@@ -4,10 +4,11 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 
-/// The maximum number of changed topics that are tracked. Beyond that, all groups check their topics again.
+/// The maximum length of `TopicChanges::names`. If it is exceeded, the list is cleared and all groups recheck their
+/// topics.
 const MAX_NAMES: usize = 10_000;
 
-/// Recently changed topics. A group rechecks its metadata only if it reads one of them.
+/// Tracks recently changed topics, so that a group rechecks its topic metadata only if it reads a changed topic.
 #[derive(Debug, Default)]
 pub(super) struct TopicChanges {
     /// The topics that were created or deleted, or whose partition count or replicas changed, oldest first.

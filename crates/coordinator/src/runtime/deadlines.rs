@@ -3,8 +3,8 @@ use std::collections::BTreeSet;
 use raftsman_protocol::Str;
 use raftsman_types::MonotonicTime;
 
-/// A shard's timers, earliest first. Each belongs to a group id or transactional id. Setting a timer again does not
-/// replace it: the state machine must cancel the old entry, and needs its deadline to do so.
+/// A shard's timers, earliest first. Each timer belongs to a group id or transactional id. Setting a timer again adds a
+/// second entry. To reschedule, first call `cancel` with the old deadline.
 #[derive(Debug)]
 pub struct Deadlines<T> {
     entries: BTreeSet<(MonotonicTime, Str, T)>,

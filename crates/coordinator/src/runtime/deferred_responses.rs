@@ -13,7 +13,7 @@ pub(super) enum Outgoing<M: Machine> {
 }
 
 impl<M: Machine> Outgoing<M> {
-    /// The request that this message responds to; `None` for a call.
+    /// The request that this message responds to, or `None` for an [`Outgoing::Call`].
     pub fn request(&self) -> Option<RequestId> {
         match self {
             Outgoing::Reply(request, _) => Some(*request),
@@ -36,7 +36,7 @@ impl<M: Machine> From<Outgoing<M>> for Effect<M> {
 pub(super) struct DeferredResponses<M: Machine> {
     last: WriteId,
     committed: WriteId,
-    /// The last write to each subject that has uncommitted writes.
+    /// For each [`Record::Subject`] with uncommitted writes, the id of its latest write.
     uncommitted: HashMap<<M::Record as Record>::Subject, WriteId>,
     parked: BTreeMap<WriteId, Vec<Outgoing<M>>>,
 }
@@ -63,7 +63,7 @@ impl<M: Machine> DeferredResponses<M> {
         self.last
     }
 
-    /// Records that this write changes the record's subject.
+    /// Marks the record's [`Record::Subject`] as uncommitted until `write` is committed.
     pub fn touch(&mut self, record: &M::Record, write: WriteId) {
         self.uncommitted.insert(record.subject(), write);
     }
@@ -95,7 +95,7 @@ impl<M: Machine> DeferredResponses<M> {
         }
         self.committed = write;
         self.uncommitted.retain(|_, last| *last > write);
-        // Without shrinking, every later commit would scan the capacity that the largest write needed.
+        // `retain` scans the map's whole capacity, so shrink the map, or one large write would slow all later commits.
         self.uncommitted.shrink_to(SUBJECTS_KEPT);
         let waiting = self.parked.split_off(&WriteId(write.0 + 1));
         let released = std::mem::replace(&mut self.parked, waiting).into_values().flatten();

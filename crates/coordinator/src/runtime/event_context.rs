@@ -7,7 +7,7 @@ use crate::Incident;
 pub struct EventContext<'a, M: Machine> {
     /// The time of the event.
     pub now: Now,
-    /// The operator's settings.
+    /// The coordinator's configuration.
     pub config: &'a M::Config,
     /// The state that results from the records in the log.
     pub state: &'a M::State,
@@ -18,7 +18,7 @@ pub struct EventContext<'a, M: Machine> {
     /// The largest record that the topic accepts, in bytes.
     pub max_record_bytes: usize,
     deferred: &'a DeferredResponses<M>,
-    /// The last earlier write that must be committed before this step's responses and calls are sent.
+    /// The latest write from earlier steps that must be committed before this step's responses and calls are sent.
     depends_on: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
     pub(super) records: Vec<M::Record>,
@@ -53,12 +53,14 @@ impl<'a, M: Machine> EventContext<'a, M> {
         }
     }
 
-    /// Makes later responses and calls of this step wait until all earlier writes to `subjects` are committed.
+    /// Makes the responses and calls that this step queues from now on wait until all earlier writes to `subjects` are
+    /// committed. Replaces any dependency that was set before.
     pub fn depend_on<const N: usize>(&mut self, subjects: [<M::Record as Record>::Subject; N]) {
         self.depends_on = subjects.iter().map(|subject| self.deferred.last_write_to(subject)).max().unwrap_or_default();
     }
 
-    /// Makes later responses and calls of this step wait until all earlier writes to the partition are committed.
+    /// Makes the responses and calls that this step queues from now on wait until all earlier writes to the partition
+    /// are committed.
     pub fn depend_on_all(&mut self) {
         self.depends_on = self.deferred.last_write();
     }
@@ -68,8 +70,9 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.outgoing.push((Outgoing::Reply(request, reply), self.depends_on));
     }
 
-    /// Sends a request to another broker once the records that it depends on are committed. The machine expects a
-    /// result, so [`Machine::rejected`] is called if the log rejects this step's records.
+    /// Queues a request to another broker. It is sent once the records that it depends on are committed. If the log
+    /// rejects this step's records, the request is dropped and [`Machine::rejected`] is called, so that the machine
+    /// stops waiting for a result.
     pub fn call(&mut self, call: M::Call) {
         self.call_if_written(call);
         self.is_ahead = true;
@@ -81,7 +84,7 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }
 
-    /// Tells the operator about an incident, unless the log rejects this step's records.
+    /// Queues an incident for the application log. The incident is dropped if this step's records cannot be appended.
     pub fn report(&mut self, incident: Incident) {
         self.incidents.push(incident);
     }
@@ -103,8 +106,8 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.is_ahead = true;
     }
 
-    /// Writes records that become valid when the producer's transaction is committed. All records
-    /// of a step belong to the same transaction, or to none.
+    /// Writes records that take effect when the producer's transaction commits. A step must not mix these with
+    /// non-transactional records, or with records of another producer.
     pub fn write_in_transaction(&mut self, producer: TransactionalProducer, records: Vec<M::Record>) {
         self.transaction = Some(producer);
         self.records.extend(records);

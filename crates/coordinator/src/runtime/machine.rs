@@ -12,8 +12,8 @@ use rand::Rng;
 use super::{Deadlines, EventContext};
 use crate::CoordinatorMetrics;
 
-/// The state machine of one kind of coordinator. Each instance holds one partition's state that is not persisted, such
-/// as members, sessions and in-flight requests to other brokers.
+/// The state machine of one kind of coordinator. An instance holds the in-memory (not persisted) state of one
+/// partition, such as members, sessions and in-flight requests to other brokers.
 pub trait Machine: Debug + Sized + Send + 'static {
     /// The internal topic that stores the records.
     const TOPIC: &'static str;
@@ -28,16 +28,16 @@ pub trait Machine: Debug + Sized + Send + 'static {
     type Request: Debug;
     /// Responses to clients.
     type Reply: Debug + Send;
-    /// A request to another broker. The driver completes each call with one [`Input::CallResult`], also if it failed.
-    /// Calls of a dropped shard are lost: after loading, the machine makes them again from its state.
+    /// A request to another broker. Each call results in exactly one [`Input::CallResult`], even if the call fails. The
+    /// in-flight calls of a dropped shard are lost, so after loading the machine must repeat them from its stored
+    /// state.
     type Call: Debug + Send;
     /// The result of a call. It must identify the call that it belongs to.
     type CallResult: Debug + Send;
     /// The reasons for which the machine sets timers.
     type Timer: Debug + Ord + Send;
 
-    /// Applies a record that is in the log. It cannot fail: a tombstone for an unknown key changes
-    /// nothing.
+    /// Applies a record from the log to `state`. Cannot fail: a tombstone for an unknown key changes nothing.
     fn replay(state: &mut Self::State, record: &Self::Record);
 
     /// Creates the state machine after a partition is loaded. This method may set timers, but must not write or send
@@ -47,8 +47,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Handles one input, and adds the resulting records, responses and calls to `ctx`. `rng` generates ids.
     fn step(&mut self, ctx: &mut EventContext<'_, Self>, input: Input<'_, Self>, rng: &mut dyn Rng);
 
-    /// Whether the request is read-only: it writes no record, and a panic cannot leave in-memory state inconsistent. A
-    /// panic in a read-only request does not stop the node.
+    /// Whether the request writes no record and changes no in-memory state. A panic while handling such a request
+    /// cannot leave the state inconsistent, so it does not stop the node.
     fn only_reads(_request: &Self::Request) -> bool {
         false
     }
@@ -68,8 +68,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
         Vec::new()
     }
 
-    /// Name and id of every topic in the state; the id is zero if unknown. After loading, the
-    /// machine is told which of them have been deleted.
+    /// Returns the name and id of every topic that `state` refers to. An unknown id is `Uuid::ZERO`. After loading, the
+    /// machine receives [`Input::TopicsDeleted`] for the topics that no longer exist.
     fn topics(_state: &Self::State) -> BTreeSet<(Str, Uuid)> {
         BTreeSet::new()
     }
@@ -86,7 +86,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     fn abandon(&mut self) -> Vec<RequestId>;
 }
 
-/// A record of a coordinator's topic. The topic is compacted: the last record of each key stays.
+/// A record of a coordinator's topic. The topic is compacted, so only the latest record of each key is retained.
 pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// The key for compaction.
     type Key: Debug + Eq + Hash + Send;
@@ -98,17 +98,17 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
 
     fn subject(&self) -> Self::Subject;
 
-    /// Encodes key and value as in a record batch.
+    /// Encodes the record's key and value for the log. A `None` value is a tombstone.
     ///
     /// # Errors
     /// A string is longer than the format allows.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
-    /// Reads a record. Returns `None` for record types that Kafka has retired and that nothing depends on. The result
-    /// copies what it needs from the given bytes, so the state does not keep read buffers in memory.
+    /// Decodes a record. Returns `None` for obsolete Kafka record types that can safely be skipped. The result must
+    /// copy any bytes that it keeps, so that the state does not keep read buffers alive.
     ///
     /// # Errors
-    /// The key or the value is malformed, or of a later version.
+    /// Fails if the key or the value is malformed, or has a newer version than this release knows.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, RecordError>;
 }
 
@@ -129,12 +129,12 @@ pub enum RecordError {
         /// The version found.
         version: i16,
     },
-    /// A state that this program does not know.
+    /// The value has a state code, such as a transaction state, that this release does not know.
     #[error("a {kind} record has state {number}, which this version of Raftsman does not know: upgrade it")]
     UnknownStatus {
-        /// What the record is about.
+        /// What the record is about, such as `transaction`.
         kind: &'static str,
-        /// The state's number.
+        /// The unknown state code.
         number: i8,
     },
 }
@@ -155,7 +155,7 @@ pub enum Input<'a, M: Machine> {
     TopicsChanged(&'a Arc<MetadataImage>),
 }
 
-/// Identifies a request until its response is sent. The driver assigns the numbers.
+/// Identifies a request until its response is sent. The broker code that drives the shard assigns the ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
@@ -166,7 +166,7 @@ pub struct Origin {
     pub version: i16,
     /// The header's client id; empty if there was none.
     pub client_id: Str,
-    /// The client's address as Kafka writes it, `/127.0.0.1`.
+    /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
 }
 
@@ -174,6 +174,6 @@ pub struct Origin {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedTopic {
     pub name: Str,
-    /// The deleted topic's id. A later topic may have the same name.
+    /// The deleted topic's id, which distinguishes it from a recreated topic of the same name.
     pub id: Uuid,
 }

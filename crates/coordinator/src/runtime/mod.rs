@@ -1,11 +1,11 @@
 //! What all coordinators have in common.
 //!
-//! A [`Shard`] is one partition of a coordinator's internal topic. It takes an [`Event`], lets its
-//! [`Machine`] decide, and returns [`Effect`]s for a driver to carry out. Three rules hold for
+//! A [`Shard`] is one partition of a coordinator's internal topic. It passes each [`Event`] to its [`Machine`], and
+//! returns [`Effect`]s. The *driver*, which is the broker or a test harness, performs the effects. Three rules hold for
 //! every machine:
 //!
-//! * Only records in the log change the state. So [`Machine::replay`] gives the same state here,
-//!   after a restart and on the next leader.
+//! * Only records in the log change the state. [`Machine::replay`] therefore rebuilds the same state after a
+//!   restart and on the next leader.
 //! * A response, or a request to another broker, leaves the shard only when the records it depends
 //!   on are committed.
 //! * If the log rejects a record whose change was already made in memory, the change is not undone step by step. The

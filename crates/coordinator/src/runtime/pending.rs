@@ -7,8 +7,8 @@ use super::Record;
 /// A sequence number that orders records as they appear in the log.
 pub(super) type Position = u64;
 
-/// Records of open transactions. For each key, a transaction keeps only its last record, so a
-/// transaction that writes the same keys again and again needs no more memory.
+/// The records of open transactions. Only a transaction's latest record for each key is kept, so memory use does not
+/// grow when a transaction rewrites the same keys.
 #[derive(Debug)]
 pub(super) struct Pending<R: Record> {
     by_key: HashMap<R::Key, BTreeMap<ProducerId, (Position, R)>>,
@@ -39,12 +39,12 @@ impl<R: Record> Pending<R> {
         }
     }
 
-    /// Position of the newest record with this key.
+    /// Returns the position of the newest record with this key in any open transaction.
     pub fn newest(&self, key: &R::Key) -> Option<Position> {
         self.by_key.get(key)?.values().map(|(position, _)| *position).max()
     }
 
-    /// The producers that have records about this subject.
+    /// Returns the producers whose open transactions have records with this [`Record::Subject`].
     pub fn producers_of(&self, subject: &R::Subject) -> Vec<ProducerId> {
         self.by_subject.get(subject).into_iter().flatten().copied().collect()
     }

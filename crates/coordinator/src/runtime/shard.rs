@@ -23,7 +23,8 @@ pub struct Now {
     pub monotonic: MonotonicTime,
     /// The wall-clock time, used for timestamps in records.
     pub wall: WallTime,
-    /// Whether expiration is suspended, for example because the wall clock is not trusted.
+    /// Whether the expiry of offsets and transactional ids is suspended, for example because the wall clock is not
+    /// trusted.
     pub is_expiry_suspended: bool,
 }
 
@@ -32,8 +33,8 @@ pub struct Now {
 pub enum Event<'a, M: Machine> {
     /// A client's request, which results in exactly one [`Effect::Reply`] or [`Effect::Reject`], now or later.
     Request(&'a Origin, &'a M::Request),
-    /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a rejected write affects only
-    /// one group or transactional id.
+    /// [`Shard::next_deadline`] has passed. Each tick fires only one timer, so that a rejected write affects only one
+    /// group or transactional id.
     Tick,
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
@@ -44,10 +45,10 @@ pub enum Event<'a, M: Machine> {
     /// A producer's transaction marker was appended to the log, after all earlier records. The marker counts as a
     /// write, whose id [`Shard::last_write`] returns.
     TransactionEnded(ProducerId, TransactionEnd),
-    /// The records of the last [`Effect::Append`] are in the log, in this order and after all
-    /// earlier ones.
+    /// The records of the last [`Effect::Append`] were appended to the log, in order and after all earlier records.
+    /// They may not be committed yet.
     Appended,
-    /// The records of the last [`Effect::Append`] are certainly not in the log. The error says why.
+    /// The log rejected the last [`Effect::Append`] with this error, and none of its records were written.
     NotAppended(ErrorCode),
     /// All records up to this write are committed.
     Committed(WriteId),
@@ -61,7 +62,7 @@ pub enum Effect<M: Machine> {
     /// Append these records together. The next event must be [`Event::Appended`] or
     /// [`Event::NotAppended`], or [`Event::Abandoned`] if the result is unknown.
     Append {
-        /// The number under which [`Event::Committed`] reports the write.
+        /// The id that [`Event::Committed`] later reports for this write.
         write: WriteId,
         /// The producer whose transaction the records belong to, if any.
         transaction: Option<TransactionalProducer>,
@@ -71,7 +72,7 @@ pub enum Effect<M: Machine> {
     Call(M::Call),
     /// Respond to a request.
     Reply { request: RequestId, reply: M::Reply },
-    /// Reject a request with an error of the coordinator.
+    /// Fail a request with a coordinator-level error, for example because the log rejected the request's records.
     Reject { request: RequestId, error: ErrorCode },
     /// Log an incident.
     Report(Incident),
@@ -89,7 +90,7 @@ pub struct Shard<M: Machine> {
     max_record_bytes: usize,
 }
 
-/// A step whose records are being appended.
+/// The output of a machine step, held until the driver reports whether the step's records were appended.
 #[derive(Debug)]
 struct InFlight<M: Machine> {
     transaction: Option<TransactionalProducer>,
@@ -101,7 +102,7 @@ struct InFlight<M: Machine> {
 }
 
 impl<M: Machine> Shard<M> {
-    /// Creates a shard from records that are all committed.
+    /// Creates a shard from the replayed log. All records in `stored` must be committed.
     pub fn load(config: Arc<M::Config>, stored: Stored<M>, now: Now) -> Shard<M> {
         let deferred = DeferredResponses::default();
         let mut deadlines = Deadlines::default();
@@ -134,8 +135,8 @@ impl<M: Machine> Shard<M> {
     /// Handles one event. `rng` is used to generate ids.
     ///
     /// # Panics
-    /// If the event after an [`Effect::Append`] does not report its result: all later records would
-    /// get wrong positions.
+    /// Panics if the event after an [`Effect::Append`] does not report the result of that append. Continuing would give
+    /// all later records wrong log positions.
     pub fn step(&mut self, now: Now, event: Event<'_, M>, rng: &mut dyn Rng, effects: &mut Vec<Effect<M>>) {
         let input = match event {
             Event::Request(origin, request) => Input::Request(origin, request),

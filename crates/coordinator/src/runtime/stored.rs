@@ -15,7 +15,7 @@ pub struct TransactionalProducer {
 /// How a transaction ended, according to its marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransactionEnd {
-    /// The transaction's records are valid.
+    /// The transaction's records take effect.
     Committed,
     /// The transaction's records are ignored.
     Aborted,
@@ -39,7 +39,7 @@ impl<M: Machine> Default for Stored<M> {
 }
 
 impl<M: Machine> Stored<M> {
-    /// The machine's state: records outside of transactions, and those of committed transactions.
+    /// The state that results from non-transactional records and from the records of committed transactions.
     pub fn state(&self) -> &M::State {
         &self.state
     }
@@ -59,7 +59,7 @@ impl<M: Machine> Stored<M> {
         self.pending.producers().flat_map(|producer| self.pending_of(producer))
     }
 
-    /// Like `pending`, for one subject.
+    /// Like [`pending`](Self::pending), but returns only the records with this [`Record::Subject`].
     pub fn pending_about(&self, subject: &<M::Record as Record>::Subject) -> Vec<&M::Record> {
         let records = self.pending.producers_of(subject).into_iter().flat_map(|producer| self.pending_of(producer));
         records.filter(|record| record.subject() == *subject).collect()
@@ -90,8 +90,8 @@ impl<M: Machine> Stored<M> {
         transaction.is_none()
     }
 
-    /// Applies the marker that ends a producer's transaction. Returns the records that are valid
-    /// from now on.
+    /// Applies the marker that ends a producer's transaction. Returns the transaction's records that were applied to
+    /// the state. An abort applies none.
     pub fn end_transaction(&mut self, producer: ProducerId, end: TransactionEnd) -> Vec<M::Record> {
         let mut records = self.pending.remove(producer);
         match end {

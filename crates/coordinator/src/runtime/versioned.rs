@@ -4,8 +4,8 @@ use raftsman_protocol::{EncodeError, Message, Reader, Writer};
 
 use super::RecordError;
 
-/// Kafka's `metadata.version` 3.5-IV0. Releases before it may not read the value versions that have
-/// tagged fields (KIP-915).
+/// The feature level of Kafka's `metadata.version` 3.5-IV0. Older Kafka releases may be unable to read record values
+/// with tagged fields (KIP-915).
 const TAGS_READABLE_FROM: i16 = 9;
 
 /// Whether record values may have tagged fields. In a cluster migrated from Kafka, the original Kafka version must

@@ -17,7 +17,7 @@ pub enum Acknowledgement {
     Renew,
 }
 
-/// Consecutive records, with one acknowledgement for all of them or one for each.
+/// An acknowledged range of offsets. `kinds` has either one entry for the whole range, or one entry for each offset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcknowledgedBatch {
     pub first: Offset,
@@ -79,8 +79,8 @@ impl SharePartition {
                 return Err(ErrorCode::InvalidRequest);
             }
             previous = batch.last;
-            // Acknowledgements of records that were deleted from the log are ignored. Other records before the start
-            // offset are finished, so no member holds them.
+            // Ignore offsets below `log_start`, whose records were deleted. Reject any other offset below `start`,
+            // because its record is already finished and no member holds it.
             let first = batch.first.max(self.log_start);
             let is_held = first >= self.start
                 && batch.last < self.end

@@ -3,8 +3,8 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::{Kind, Limits, SharePartition, Span, Status};
 
-/// Keeps a share fetch from reading mostly records that it cannot acquire. In one log read, the unavailable offsets may
-/// outnumber the available ones by at most this many.
+/// In one log read, the unavailable offsets may outnumber the available offsets by at most this many. The limit keeps a
+/// share fetch from reading mostly records that it cannot acquire.
 const MAX_SKIPPED_OFFSETS: i64 = 16;
 /// The maximum number of records in a member's first fetch if `share.delivery.order` is `key`. The limit then grows by
 /// one with each record that the member acquires. Starting low keeps the first member from locking all keys before the
@@ -43,14 +43,15 @@ pub struct Acquired {
 struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
-    /// How many more records the member may acquire. Set once the fetch includes a possible poison record.
+    /// How many more records this fetch may acquire. `None` until the fetch includes a record that was redelivered
+    /// often enough for `redelivery_batch_limit` to apply.
     left: Option<i64>,
 }
 
 impl SharePartition {
-    /// Reduces a request to what the member may acquire. If `share.delivery.order` is `key`, a member gets at most an
-    /// equal share of the deliverable records, because a member that held a record of every key would leave the others
-    /// idle.
+    /// Returns `request` with `max_records` lowered to what the member may acquire. If `share.delivery.order` is `key`,
+    /// a member gets at most an equal share of the available and acquired records. Otherwise one member could hold a
+    /// record of every key and leave the others idle.
     pub fn limit_request<'a>(&mut self, limits: &Limits, request: AcquireRequest<'a>) -> AcquireRequest<'a> {
         let max_records = request.max_records.min(self.free_locks(limits));
         if !self.rules.is_ordered {
@@ -130,7 +131,8 @@ impl SharePartition {
         taken.records
     }
 
-    /// Acquires records of one batch that were delivered or inspected before.
+    /// Acquires the available records in `from..=to` that already have spans, because they were delivered or inspected
+    /// before.
     fn take_available(
         &mut self,
         mut from: Offset,
@@ -161,7 +163,8 @@ impl SharePartition {
         }
     }
 
-    /// Acquires records of one batch that lie beyond `end`. The caller adds their spans, once for all batches.
+    /// Acquires the records in `first..=last` that are at or after `self.end`, and so have no spans yet. `acquire` adds
+    /// their spans after the last batch.
     fn take_new(
         &mut self,
         first: Offset,
@@ -194,8 +197,8 @@ impl SharePartition {
     }
 }
 
-/// Returns how many records may be redelivered together, or `None` if the delivery count is too low for a limit. The
-/// limit shrinks with each attempt in order to isolate a poison record, down to one record in the last attempt.
+/// Returns how many records may be redelivered together after `deliveries` attempts, or `None` if there is no limit
+/// yet. To isolate a poison record, the number shrinks with each attempt, down to one record in the last attempt.
 fn redelivery_batch_limit(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {

@@ -7,8 +7,9 @@ use super::{Kind, Limits, SharePartition, Span, Status, given_up};
 const JITTER_DIVISOR: u32 = 5;
 
 impl SharePartition {
-    /// After loading, restarts the backoff of records that await redelivery, because backoff deadlines are not stored.
-    /// If this broker still has the `previous` state of the share partition, the records keep their earlier deadlines.
+    /// Restarts the backoff of records that await redelivery. Call this after loading, because backoff deadlines are
+    /// not stored. If this broker still has the share partition from before the reload (`previous`), the records keep
+    /// their deadlines from `previous`.
     pub fn restart_backoffs(&mut self, now: MonotonicTime, limits: &Limits, previous: Option<&SharePartition>) {
         self.transition(self.start, self.end - 1, &|span| {
             (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))
@@ -21,7 +22,7 @@ impl SharePartition {
         }
     }
 
-    /// Restarts the backoffs that have more time left than `limits` allow, because the settings were lowered.
+    /// Restarts each backoff that has more time left than `limits` allow, so that a lowered setting takes effect.
     pub fn shorten_backoffs(&mut self, now: MonotonicTime, limits: &Limits) {
         if self.spans.count(Kind::Backoff) == 0 {
             return;
@@ -53,7 +54,8 @@ fn base_wait(span: &Span, limits: &Limits) -> Duration {
     exponential.min(limits.max_backoff).max(limits.backoff)
 }
 
-/// Up to 20% of `wait`. A multiplicative hash replaces a random number, so that the state machine is deterministic.
+/// Returns a jitter of up to 20% of `wait`. It is derived from a hash instead of a random number, so that the state
+/// machine stays deterministic.
 fn jitter(wait: Duration, now: MonotonicTime, offset: Offset) -> Duration {
     let hash = now.as_millis().wrapping_add_signed(offset).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     wait / JITTER_DIVISOR * u32::from(hash.to_be_bytes()[0]) / 255

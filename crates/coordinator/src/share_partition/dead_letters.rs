@@ -32,7 +32,8 @@ impl SharePartition {
     }
 }
 
-/// The status of a record that is not delivered again.
+/// Returns the status for a record that will not be redelivered: `Archiving` if the group has a dead-letter topic,
+/// otherwise `Archived`.
 pub(super) fn given_up(limits: &Limits, is_rejected: bool) -> Status {
     if limits.keeps_dead_letters { Status::Archiving { is_rejected } } else { Status::Archived }
 }

@@ -6,9 +6,9 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{KeyQueues, Kind, Limits, SharePartition, Span, Status};
 
-/// While records are available, the leader reads ahead only if it has capacity for at least `1 / READ_AHEAD_STEPS` of
-/// the in-flight or waiting record limit, whichever is lower. Otherwise each fetch would decompress a batch to inspect
-/// only a few records.
+/// Sets the minimum size of a read-ahead. While records are available, the leader reads ahead only if it has capacity
+/// for `min(limits.records, limits.waiting) / READ_AHEAD_STEPS` records. Otherwise each fetch would decompress a batch
+/// to inspect only a few records.
 const READ_AHEAD_STEPS: i64 = 8;
 
 /// The settings that hold records back because of their content.
@@ -31,7 +31,8 @@ impl DeliveryRules {
     }
 }
 
-/// What the log contains at the offsets `from..end`. Offsets that `records` omits have nothing to deliver.
+/// The timestamps and keys that the leader has read from the log at the offsets `from..end`. An offset that is missing
+/// from `records` has no record to deliver.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspection {
     pub from: Offset,
@@ -39,14 +40,15 @@ pub struct Inspection {
     pub records: Vec<InspectedRecords>,
 }
 
-/// The timestamp and key of one record. Covers a whole batch instead if the batch is due and its keys are not needed.
+/// The timestamp and key of one record. A single entry covers a whole batch if all of its records are due and their
+/// keys are not needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InspectedRecords {
     pub first: Offset,
     pub last: Offset,
-    /// The largest timestamp.
+    /// The largest timestamp of the records `first..=last`.
     pub timestamp: i64,
-    /// The hash of the key. A collision only delays a record.
+    /// The hash of the record key. A hash collision is harmless: it only makes a record wait behind another key.
     pub key: Option<u64>,
 }
 
@@ -55,14 +57,15 @@ impl SharePartition {
         self.rules
     }
 
-    /// Applies the current settings, also to the records that already wait.
+    /// Sets the delivery rules. If they have changed, all unfinished records are inspected again.
     pub fn set_rules(&mut self, rules: DeliveryRules) {
         if std::mem::replace(&mut self.rules, rules) != rules {
             self.restart_inspection();
         }
     }
 
-    /// Makes due records available. If the clock has gone back, available records wait again.
+    /// Sets the wall-clock time, and makes delayed records available once they are due. If the clock has gone back,
+    /// undelivered records that are no longer due are delayed again.
     pub fn set_wall_time(&mut self, wall: WallTime) {
         self.wall = wall;
         if self.latest_due > Some(wall) {
@@ -76,7 +79,7 @@ impl SharePartition {
         }
     }
 
-    /// The offset from which the leader should read for [`inspect`](Self::inspect), and how many offsets.
+    /// Returns the first offset and the number of offsets that the leader should read for [`inspect`](Self::inspect).
     pub fn next_to_inspect(&self, limits: &Limits) -> Option<(Offset, i64)> {
         if !self.rules.needs_inspection() {
             return None;
@@ -95,7 +98,7 @@ impl SharePartition {
     /// Marks each inspected record as available, delayed or blocked by its key. Stops early if the limit on waiting or
     /// in-flight records is reached.
     pub fn inspect(&mut self, limits: &Limits, inspection: &Inspection) {
-        // The inspection may have restarted during the read.
+        // Discard the result if it skips uninspected records. That happens if `restart_inspection` ran during the read.
         if self.has_unfinished(self.inspected, inspection.from - 1) {
             return;
         }
@@ -119,8 +122,9 @@ impl SharePartition {
 
     fn may_inspect(&self, offset: Offset, limits: &Limits) -> bool {
         match offset < self.end {
-            // Count only delayed and blocked records. Records of other kinds, such as those in backoff, may be
-            // uninspected and cannot finish until they are inspected, so counting them could stall the partition.
+            // Count only delayed and blocked records towards the waiting limit. A record in backoff may be uninspected,
+            // and cannot finish until it is inspected. Counting it could block its own inspection and stall the
+            // partition.
             true => self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked) < limits.waiting,
             false => self.capacity(limits) > 0,
         }
@@ -152,8 +156,8 @@ impl SharePartition {
         }
     }
 
-    /// Unblocks the next record of each key, once the records `first..=last` are stored as finished. If the next record
-    /// were delivered before that, a new leader could redeliver the earlier record after it, out of order.
+    /// Unblocks the next record of each key in `first..=last`. Call this only once the share coordinator has stored
+    /// these records as finished. Otherwise a new leader could redeliver one of them after its successor, out of order.
     pub(super) fn free_keys(&mut self, first: Offset, last: Offset) {
         for head in self.keys.remove(first..last + 1) {
             self.transition(head, head, &|span| (span.status == Status::Blocked).then_some(Status::Available));
@@ -163,7 +167,8 @@ impl SharePartition {
     fn restart_inspection(&mut self) {
         self.inspected = self.start;
         self.latest_due = None;
-        // An ordered group keeps its queues, because they include finished records that are not stored yet.
+        // Keep the key queues if delivery is ordered. They include finished records that must block their keys until
+        // the share coordinator has stored them.
         if !self.rules.is_ordered {
             self.keys = KeyQueues::default();
         }

@@ -16,12 +16,12 @@ pub struct KeptPartition {
 }
 
 impl KeptPartition {
-    /// Restores the state that the previous leader persisted. `latest` is the end of the log's committed records, and
-    /// `first` is the start offset for a group that has not read the partition yet. If a change is returned, it must be
-    /// persisted before members get records, or the next leader would start at a different offset.
+    /// Restores the state that the previous leader persisted. `latest` is the offset after the log's last committed
+    /// record. `first` is the start offset for a group that has not read the partition yet. If a [`Change`] is
+    /// returned, it must be persisted before members get records, or the next leader would start at a different offset.
     ///
     /// # Errors
-    /// As [`SharePartition::load`].
+    /// Returns the errors of [`SharePartition::load`].
     pub fn load(
         stored: &Stored,
         leader_epoch: i32,
@@ -53,8 +53,8 @@ impl KeptPartition {
         &mut self.machine
     }
 
-    /// Returns whether there are unstored changes and no write is in flight. If so, the caller must start writing with
-    /// [`next_write`](Self::next_write).
+    /// Returns true, and marks a write as in flight, if there are unpersisted changes and no write is in flight yet.
+    /// The caller must then start writing with [`next_write`](Self::next_write).
     pub fn begin_writing(&mut self) -> bool {
         if self.is_writing || self.machine.changes() == self.stored {
             return false;
@@ -82,7 +82,8 @@ impl KeptPartition {
         self.is_writing.then_some((changes, change))
     }
 
-    /// Records that the share coordinator has stored everything up to this change.
+    /// Records that a write has succeeded. `changes` is the change count that [`next_write`](Self::next_write) returned
+    /// for that write.
     pub fn written(&mut self, changes: u64) {
         while self.stored < changes
             && let Some(range) = self.machine.unstored.pop_front()

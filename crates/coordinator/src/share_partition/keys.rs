@@ -17,7 +17,7 @@ impl KeyQueues {
         self.queues.insert((key, offset));
     }
 
-    /// Removes records, and returns the heads of their queues.
+    /// Removes the records at `offsets`, and returns the new heads of the queues that they were in.
     pub fn remove(&mut self, offsets: Range<Offset>) -> Vec<Offset> {
         let removed: Vec<(Offset, u64)> = self.within(offsets).collect();
         for (offset, key) in &removed {

@@ -6,15 +6,16 @@
 //! share coordinator has stored it. If that write fails, the leader drops the share partition and reloads it from the
 //! share coordinator.
 //!
-//! A waiting record waits for its retry backoff (`backoff`), or for its due time or an earlier record with the same key
-//! (`inspect`). Neither waiting nor finished records count towards the in-flight limit, so one unfinished record does
-//! not stall the partition. Waiting records have a separate limit.
+//! A record can wait for three things: its retry backoff (module `backoff`), its due time, or an earlier record with
+//! the same key (both in module `inspect`). Neither waiting nor finished records count towards the in-flight limit, so
+//! one unfinished record does not stall the partition. Waiting records have a separate limit.
 //!
 //! A [`KeptPartition`] tracks which changes the share coordinator still has to store, and restores the state that the
 //! previous leader stored.
 //!
 //! The caller passes the current time as `now`, and must call [`SharePartition::expire`] before any other
-//! time-dependent method. If the topic has a delay, the same applies to [`SharePartition::set_wall_time`].
+//! time-dependent method. If the topic has a delivery delay, the caller must also call
+//! [`SharePartition::set_wall_time`] first.
 
 mod acknowledge;
 mod acquire;
@@ -48,7 +49,8 @@ pub use waiting::{Readiness, WaitingSummary};
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
 /// The leader stops reading ahead at this many unfinished records, so that a ShareSnapshot record fits into a 1 MiB
-/// batch. In a snapshot, an unfinished record and the finished range after it take 40 bytes.
+/// batch. In the worst case, each unfinished record takes 40 bytes: its own state batch, and another for the finished
+/// range after it.
 const MAX_UNFINISHED: i64 = 24_000;
 
 /// The share group settings that govern record delivery from a share partition.
@@ -82,8 +84,8 @@ impl Limits {
         max_backoff: Duration::from_secs(300),
     };
 
-    /// These limits without a retry backoff. Used to release the records of a member that closes its session, because
-    /// that is not a failed delivery.
+    /// Returns these limits without a retry backoff. Used to release the records of a member that closes its session,
+    /// because closing a session is not a failed delivery.
     pub fn without_backoff(self) -> Limits {
         Limits { backoff: Duration::ZERO, ..self }
     }
@@ -97,12 +99,12 @@ pub struct SharePartition {
     start: Offset,
     /// The offset after the last record that was inspected, acquired or finished.
     end: Offset,
-    /// Acknowledgements below this offset are ignored, because the records were deleted from the log. It is set to the
-    /// log start offset whenever that moves past `start`, and is 0 until then.
+    /// Acknowledgements below this offset are ignored, because the records were deleted from the log. Initially 0, and
+    /// set to the log start offset whenever the log start offset passes `start`.
     log_start: Offset,
-    /// Counts the changes that have to be stored.
+    /// The number of changes since loading that the share coordinator must persist, including those already persisted.
     changes: u64,
-    /// The latest changes, which the share coordinator has not confirmed yet.
+    /// The changes that the share coordinator has not confirmed yet, oldest first.
     unstored: VecDeque<ChangedRange>,
     rules: DeliveryRules,
     /// The offset up to which unfinished records have been inspected, that is, checked against `rules`.
@@ -162,7 +164,7 @@ impl SharePartition {
         self.end
     }
 
-    /// A number that grows with each change that has to be stored.
+    /// Returns a counter that is incremented for each change that the share coordinator must persist.
     pub fn changes(&self) -> u64 {
         self.changes
     }
@@ -172,7 +174,7 @@ impl SharePartition {
         i32::try_from(self.spans.count(Kind::Finished)).unwrap_or(i32::MAX)
     }
 
-    /// The whole state, as the share coordinator has it once all changes are stored.
+    /// Returns the state batches that the share coordinator would have after persisting all changes.
     #[cfg(test)]
     pub(crate) fn batches(&self) -> Vec<StateBatch> {
         self.spans.overlapping(self.start..=self.end).filter_map(kept::state_batch).collect()
@@ -185,7 +187,7 @@ impl SharePartition {
         (next < self.acquirable_end() && self.free_locks(limits) > 0).then_some(next)
     }
 
-    /// Releases the records whose acquisition locks have expired, and makes those available whose backoff has ended.
+    /// Releases the records whose acquisition locks have expired. Makes records available whose backoff has ended.
     pub fn expire(&mut self, now: MonotonicTime, limits: &Limits) {
         for kind in [Kind::Acquired, Kind::Backoff] {
             while let Some((first, span)) = self.spans.first_of(kind)
@@ -198,7 +200,7 @@ impl SharePartition {
         }
     }
 
-    /// Releases the records of a member that has left or was lost.
+    /// Releases all records that `member` has acquired, after the member has left or its session was lost.
     pub fn release(&mut self, now: MonotonicTime, member: &Str, limits: &Limits) {
         self.allowances.remove(member);
         let held = self.spans.of_kind(Kind::Acquired).filter(|(_, span)| span.status.is_held_by(member));
@@ -214,12 +216,12 @@ impl SharePartition {
         self.spans.count(Kind::Acquired) > 0
     }
 
-    /// Whether the settings can make records wait.
+    /// Whether a delivery delay, ordering by key or a retry backoff is configured, so that records can be waiting.
     pub fn may_wait(&self, limits: &Limits) -> bool {
         self.rules.needs_inspection() || !limits.backoff.is_zero()
     }
 
-    /// Drops the records before the log's new start.
+    /// Drops the delivery state of the records below the new log start offset.
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
             let waiting = self.waiting_count();
@@ -243,8 +245,9 @@ impl SharePartition {
         }
     }
 
-    /// How many more records members may acquire under the in-flight limit. Unlimited if the settings cannot make
-    /// records wait, because [`capacity`](Self::capacity) then enforces that limit.
+    /// Returns how many more records members may acquire under the in-flight limit. Returns `i64::MAX` if
+    /// [`may_wait`](Self::may_wait) is false, because [`capacity`](Self::capacity) already enforces the limit in that
+    /// case.
     fn free_locks(&self, limits: &Limits) -> i64 {
         if self.may_wait(limits) { limits.records - self.spans.count(Kind::Acquired) } else { i64::MAX }
     }

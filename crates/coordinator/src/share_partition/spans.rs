@@ -12,9 +12,9 @@ pub(super) enum Status {
         member: Str,
         until: MonotonicTime,
     },
-    /// The record waits for its next delivery attempt.
+    /// The record waits until its retry backoff ends.
     Backoff(MonotonicTime),
-    /// The record waits for its due time.
+    /// The record waits until its due time: its timestamp plus `delivery.delay.ms`.
     Delayed(WallTime),
     /// The record waits for an earlier record with the same key.
     Blocked,
@@ -44,13 +44,13 @@ pub(super) struct Span {
     pub last: Offset,
     pub status: Status,
     pub deliveries: i16,
-    /// The size of the range in which these records were first delivered. Repeated redeliveries use ever smaller
-    /// fractions of this size, to isolate a poison record.
+    /// The number of records in the range with which these records were first delivered. To isolate a poison record,
+    /// `redelivery_batch_limit` allows ever smaller fractions of this number per redelivery.
     pub together: i64,
 }
 
-/// Spans without gaps. Adjacent spans are merged if their state is equal or both are finished, so there are at most two
-/// spans for each unfinished record.
+/// A contiguous range of offsets, divided into [`Span`]s. Adjacent spans are merged if their state is equal or both are
+/// finished, so there are at most two spans for each unfinished record.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Spans {
     by_first: BTreeMap<Offset, Span>,
@@ -156,8 +156,8 @@ impl Span {
             || (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
     }
 
-    /// The rank that decides whether a state in a ShareUpdate record overrides a stored state. When two finished spans
-    /// are merged, the result takes the higher-ranked state, so that it overrides every earlier state of its records.
+    /// Ranks a finished span as the replay of a ShareUpdate record does, where the higher-ranked state wins. Two merged
+    /// finished spans take the higher rank, so that the merged state overrides every stored state of their records.
     fn precedence(&self) -> (i16, bool) {
         (self.deliveries, self.status == Status::Archived)
     }
@@ -176,7 +176,7 @@ impl Status {
         matches!(self, Status::Acquired { member, .. } if *member == *by)
     }
 
-    /// When the lock or the backoff ends.
+    /// When the acquisition lock or the retry backoff ends. `None` for any other status.
     pub fn deadline(&self) -> Option<MonotonicTime> {
         match self {
             Status::Acquired { until, .. } | Status::Backoff(until) => Some(*until),

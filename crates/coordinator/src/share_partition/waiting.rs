@@ -6,18 +6,18 @@ use raftsman_types::{MonotonicTime, Offset, WallTime};
 
 use super::{Kind, Limits, MAX_UNFINISHED, SharePartition, Status};
 
-/// How often a waiting fetch checks for changes that trigger no wake-up: a jump of the wall clock, a changed delivery
-/// delay, or a raised limit.
+/// How often a waiting fetch polls for changes that do not wake it: a jump of the wall clock, a changed delivery delay,
+/// or a raised limit.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The waiting records of a share partition.
+/// Statistics about the records of a share partition that cannot be delivered yet.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WaitingSummary {
-    /// Records that wait for their next delivery attempt.
+    /// The number of records that wait for their retry backoff to end.
     pub backoff: i64,
-    /// Records that wait for their due time.
+    /// The number of records that wait for their due time (`delivery.delay.ms`).
     pub delayed: i64,
-    /// Records that wait for an earlier record with the same key.
+    /// The number of records that wait for an earlier record with the same key.
     pub blocked: i64,
     /// When the next backoff or delay ends.
     pub next_due: Option<WallTime>,
@@ -26,7 +26,7 @@ pub struct WaitingSummary {
     pub blocking_offset: Option<Offset>,
     /// Whether so many records wait that the leader has stopped reading ahead.
     pub is_limit_reached: bool,
-    /// The waiting records that were deleted from the log since the leader loaded the share partition.
+    /// The number of waiting records that were deleted from the log since the leader loaded the share partition.
     pub removed: u64,
 }
 
@@ -40,8 +40,8 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// Whether waiting fetches must be woken because, compared with `before`, they may now get records or need an
-    /// earlier timer.
+    /// Whether to wake waiting fetches after a change from `before` to `self`. True if the fetches may now get records,
+    /// or if a backoff or delay now ends sooner.
     pub fn improves_on(self, before: Readiness) -> bool {
         self.acquirable.is_some() && self.acquirable != before.acquirable
             || self.can_read_ahead && !before.can_read_ahead
@@ -63,8 +63,8 @@ impl SharePartition {
 
     /// How long a member that found no records may wait before it fetches again, unless it is woken.
     pub fn next_wake_up(&self, now: MonotonicTime, limits: &Limits) -> Option<Duration> {
-        // Include available records: after the wall clock jumps back, delayed records count as available until they are
-        // inspected again.
+        // Count available records too. If the wall clock jumps back, a record that is no longer due stays `Available`
+        // until it is inspected again.
         let timed = self.spans.count(Kind::Delayed) + self.spans.count(Kind::Available);
         let must_recheck = self.rules.delay_ms.is_some() && timed > 0 || self.is_limit_reached(limits);
         let recheck = must_recheck.then_some(RECHECK_INTERVAL);

@@ -5,7 +5,8 @@ use raftsman_types::{ErrorCode, WallTime};
 use super::merge::{finished_count, merge, since_snapshot, updated};
 use super::{Action, Change, Key, Record, Reply, Request, State, Stored, Update, Value};
 
-/// A state with fewer batches is always written as a snapshot, because an update would save little.
+/// A share state with fewer batches than this is always written as a ShareSnapshot, because a ShareUpdate would save
+/// little space.
 const MIN_BATCHES_FOR_UPDATE: usize = 8;
 
 /// Returns the records to write for a request, and the response.
@@ -50,16 +51,16 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
 
 /// Returns the records that replace a state with a snapshot or a tombstone.
 ///
-/// ShareUpdate records have their own record key, so compaction would keep the last update forever, and Kafka and older
-/// releases would restore a deleted state from that update. Kafka has no tombstones for updates, so an empty update is
-/// written to overwrite the last one.
+/// If the state has ShareUpdate records, an empty update is also written to overwrite the last update. Updates have
+/// their own record key and Kafka has no tombstones for them, so compaction would keep the last update forever. Kafka
+/// and older Raftsman releases would restore a deleted state from it.
 pub(super) fn replace(state: &State, key: &Key, value: Value) -> Vec<Record> {
     let empty = state.get(key).filter(|stored| stored.updates.is_some()).map(|stored| {
         let snapshot_epoch = stored.snapshot_epoch;
         Value::Update(Update { snapshot_epoch, leader_epoch: -1, start: -1, finished_count: -1, batches: Vec::new() })
     });
-    // The empty update goes after a snapshot, because the last update is needed until the snapshot is in the log. It
-    // goes before a tombstone, because no record may follow a tombstone.
+    // Write the empty update after a snapshot, because the last update is needed until the snapshot is in the log.
+    // Write the empty update before a tombstone, because the tombstone must be the share partition's last record.
     let values = if value == Value::Tombstone { [empty, Some(value)] } else { [Some(value), empty] };
     values.into_iter().flatten().map(|value| Record { key: key.clone(), value }).collect()
 }
@@ -70,15 +71,16 @@ fn as_update(before: &Stored, change: &Change, next: &Stored) -> Option<(Update,
         return None;
     }
     let batches = since_snapshot(before, &change.batches, next.start);
-    // Write a snapshot once the updates since the last snapshot are as large in total as a snapshot. Compaction removes
-    // earlier updates, so their total is estimated by assuming that each added as many batches as this change.
+    // Prefer a snapshot once all updates since the last snapshot add up to the size of a snapshot. The earlier updates
+    // are not kept, so estimate their total size by assuming that each added as many batches as this change.
     let update_count = batches.len().div_ceil(change.batches.len().max(1));
     if batches.len() * (update_count + 1) / 2 >= next.batches.len() {
         return None;
     }
     let Stored { snapshot_epoch, leader_epoch, start, finished_count, .. } = *next;
     let update = Update { snapshot_epoch, leader_epoch, start, finished_count, batches };
-    // Use the update only if replaying it gives `next`. As in Kafka, replay cannot lower a delivery count.
+    // Use the update only if replaying it gives `next`. The two can differ because replay, as in Kafka, never lowers a
+    // delivery count.
     let replayed = updated(before, &update);
     (replayed.batches == next.batches).then_some((update, replayed))
 }
@@ -100,7 +102,7 @@ fn read(stored: Option<&Arc<Stored>>, leader_epoch: i32) -> Result<Stored, Error
 }
 
 fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored, ErrorCode> {
-    // If there is no stored state, it was deleted after the partition leader read it.
+    // A leader's `Action::Read` creates the state, so a missing state means that it was deleted since that read.
     let before = stored.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if before.leader_epoch > change.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
@@ -110,7 +112,7 @@ fn decide_write(stored: Option<&Arc<Stored>>, change: &Change) -> Result<Stored,
     }
     let (start, batches) = match change.replaces_all() {
         true => (change.start, merge(&[], &change.batches, change.start)),
-        // The change is merged into the stored state, because writes may arrive out of order.
+        // Merge the change instead of replacing the stored state, because writes may arrive out of order.
         false => {
             let start = change.start.max(before.start);
             (start, merge(&before.batches, &change.batches, start))

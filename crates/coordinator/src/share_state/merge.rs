@@ -3,8 +3,9 @@ use raftsman_types::{Offset, StableSort};
 use super::record::Update;
 use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, NOT_BEGUN, StateBatch, Stored};
 
-/// Merges a leader's batches into the stored batches, from offset `start`. Each record keeps its most advanced state,
-/// because the network may reorder writes. The result is sorted, and adjacent batches with equal state are combined.
+/// Merges a leader's batches (`written`) into the stored batches (`known`), and drops offsets below `start`. Each
+/// record keeps its most advanced state (see [`progress`]), because the network may reorder writes. The result is
+/// sorted, and adjacent batches with equal state are combined.
 pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset) -> Vec<StateBatch> {
     merge_by(known, written, start, progress)
 }
@@ -24,7 +25,7 @@ pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
     }
 }
 
-/// Adds `written` to the batches that have changed since the snapshot.
+/// Returns all batches that have changed since the last snapshot: `before.updates` merged with `written`.
 pub(super) fn since_snapshot(before: &Stored, written: &[StateBatch], start: Offset) -> Vec<StateBatch> {
     merge_by(before.updates.as_deref().unwrap_or_default(), written, start.max(0), precedence)
 }
@@ -32,7 +33,7 @@ pub(super) fn since_snapshot(before: &Stored, written: &[StateBatch], start: Off
 /// Orders delivery states. If two batches cover the same record, the merge keeps the state with the higher rank.
 type Rank = (i8, i16, i8);
 
-/// Merges in one pass over `known`, which must be sorted.
+/// Merges `written` into `known`, which must be sorted. Where batches overlap, the batch with the higher `rank` wins.
 fn merge_by(
     mut known: &[StateBatch],
     written: &[StateBatch],
@@ -84,12 +85,13 @@ impl Merged {
     }
 }
 
-/// Ranks a batch as Kafka does.
+/// Ranks a batch as Kafka does: by delivery count, then by state code.
 fn precedence(batch: &StateBatch) -> Rank {
     (0, batch.deliveries, batch.state)
 }
 
-/// Ranks a batch by delivery progress. A record's rank never decreases.
+/// Ranks a batch by delivery progress: available, then archiving, then finished. A record only ever moves to a higher
+/// rank, so the higher rank is the newer state.
 fn progress(batch: &StateBatch) -> Rank {
     let stage = match batch.state {
         ACKNOWLEDGED | ARCHIVED => 2,

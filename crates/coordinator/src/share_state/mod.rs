@@ -2,14 +2,14 @@
 //! (KIP-932).
 //!
 //! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for each group that
-//! reads it, and stores here what the next leader has to know. There is one [`Stored`] value for each group and
-//! partition. Two epochs fence stale writers: the partition's leader epoch, and the state epoch, which is bumped when
-//! an administrator resets the start offset.
+//! reads the partition, and persists its delivery state here for the next leader. There is one [`Stored`] value for
+//! each group and partition. Two epochs fence stale writers: the partition's leader epoch, and the state epoch, which
+//! is bumped when an administrator resets the start offset.
 //!
-//! Records have Kafka's format. A small state is written as a snapshot each time. A large state gets updates between
-//! its snapshots. Each update has all changes since the snapshot, because compaction keeps only the last one. Updates
-//! that Kafka wrote are incremental instead. They are replayed too, and [`Action::Rewrite`] replaces them with a
-//! snapshot.
+//! Records have Kafka's format. A small state is always written as a ShareSnapshot record. A large state also gets
+//! ShareUpdate records between its snapshots. Each update has all changes since the snapshot, because compaction keeps
+//! only the last update. Updates that Kafka wrote have only the changes since the previous record. Such updates are
+//! also replayed, and [`Action::Rewrite`] replaces them with a snapshot.
 
 mod batch;
 mod decide;
@@ -49,7 +49,7 @@ pub struct Key {
 /// The persisted delivery state of a share partition, as in Kafka's ShareSnapshot record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
-    /// Counts the snapshots of this state.
+    /// Incremented with each ShareSnapshot record of this share partition.
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: i32,
@@ -98,7 +98,7 @@ pub enum Action {
     Initialize { state_epoch: i32, start: Offset },
     /// Reads the whole state for a new leader, and fences earlier leaders.
     Read { leader_epoch: i32 },
-    /// Stores what a leader has changed.
+    /// Persists a change that the partition leader has made.
     Write(Change),
     /// Deletes the share partition's state.
     Delete,
@@ -114,10 +114,11 @@ pub enum Action {
 pub struct Change {
     pub state_epoch: i32,
     pub leader_epoch: i32,
-    /// The new start offset, or -1 to keep the old one.
+    /// The new start offset, or -1 if unchanged.
     pub start: Offset,
-    /// The number of acknowledged or archived records, or -1 if the leader's log has lost records that the stored state
-    /// covers. If this is -1 and `start` is set, the change replaces the stored state instead of being merged.
+    /// The number of acknowledged or archived records. The value -1, together with a non-negative `start`, makes the
+    /// change replace the stored state instead of being merged. A leader sends -1 if its log has lost records that the
+    /// stored state covers.
     pub finished_count: i32,
     /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
@@ -132,7 +133,7 @@ impl Change {
 /// The share partition's state after the request, or `None` if the state was deleted or does not exist.
 pub type Reply = Result<Option<Arc<Stored>>, ErrorCode>;
 
-/// The machine for share state. It keeps nothing in memory but the cluster's metadata.
+/// The share coordinator's state machine. Its only in-memory state is the cluster metadata.
 #[derive(Debug, Default)]
 pub struct ShareState {
     image: Arc<MetadataImage>,
@@ -140,7 +141,7 @@ pub struct ShareState {
 
 type EventContext<'a> = runtime::EventContext<'a, ShareState>;
 
-/// The timer that starts a search for states of deleted topics.
+/// The timer that removes the share state of deleted topics. It fires once, `SWEEP_AFTER` after loading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sweep;
 
@@ -164,8 +165,8 @@ impl Machine for ShareState {
         match &record.value {
             Value::Snapshot(stored) => drop(state.insert(record.key.clone(), Arc::clone(stored))),
             Value::Update(update) => {
-                // Compaction and pruning may leave an update without its snapshot. The state was then deleted, or a
-                // newer snapshot follows.
+                // Ignore an update whose snapshot is missing. Compaction or pruning removes a snapshot only if the
+                // state was deleted or a newer snapshot follows in the log.
                 let stored = state.get_mut(&record.key);
                 if let Some(stored) = stored.filter(|stored| update.snapshot_epoch >= stored.snapshot_epoch) {
                     *stored = Arc::new(merge::updated(stored, update));

@@ -26,14 +26,15 @@ pub struct Record {
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
-    /// A partition's whole state.
+    /// A ShareSnapshot record: the whole state of a share partition.
     Snapshot(Arc<Stored>),
-    /// A change to the last snapshot.
+    /// A ShareUpdate record: changes to apply on top of the last snapshot.
     Update(Update),
     Tombstone,
 }
 
-/// The changes to a share partition's state since its snapshot or, if Kafka wrote them, since its previous record.
+/// The changes to a share partition's state. Raftsman writes all changes since the last snapshot, while Kafka writes
+/// only the changes since the previous record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Update {
     /// The epoch of the snapshot that this update applies to.
@@ -78,7 +79,7 @@ impl runtime::Record for Record {
             (SNAPSHOT, Some(bytes)) => Value::Snapshot(Arc::new(snapshot(read_versioned(bytes, KIND)?))),
             (SNAPSHOT, None) => Value::Tombstone,
             (UPDATE, Some(bytes)) => Value::Update(update(read_versioned(bytes, KIND)?)),
-            // Only the tombstone of a snapshot deletes a state.
+            // Ignore a tombstone with a ShareUpdate key. Only a tombstone with a ShareSnapshot key deletes the state.
             (UPDATE, None) => return Ok(None),
             (kind, _) => return Err(RecordError::UnknownType(kind)),
         };

@@ -16,7 +16,7 @@ fn key() -> Key {
     Key { group: "g".into(), topic: Uuid([7; 16]), partition: 3 }
 }
 
-/// Decides a request, and replays its records as they come back from the log.
+/// Handles a request, and replays its records after a round trip through their encoded form.
 fn ask(state: &mut State, action: Action) -> Reply {
     let (records, reply) = decide(state, WallTime(5), &Request { key: key(), action });
     for record in records {
@@ -28,7 +28,7 @@ fn ask(state: &mut State, action: Action) -> Reply {
     reply
 }
 
-/// Decides a request that must succeed. Replays and returns its records.
+/// Handles a request that must succeed. Replays and returns its records.
 pub(crate) fn write(state: &mut State, action: Action) -> Vec<Record> {
     let (records, reply) = decide(state, WallTime(5), &Request { key: key(), action });
     records.iter().for_each(|record| ShareState::replay(state, record));
@@ -147,10 +147,10 @@ fn newer_batches_lie_over_older_ones() {
     assert_eq!(merge::merge(&merged, &[batch(6, 9, FINISHED, 1)], 4)[0], batch(4, 9, FINISHED, 1));
 }
 
-/// Replays a ShareUpdate record, byte for byte in Kafka's format.
+/// Builds a ShareUpdate record byte for byte in Kafka's format, and replays it.
 fn replay_update(state: &mut State, leader_epoch: i32, start: Offset, batches: &[StateBatch]) {
     let key = Bytes::from([&b"\0\x01\0\x01g"[..], &[7; 16], &[0, 0, 0, 3]].concat());
-    // The value's version, and the snapshot epoch.
+    // Six zero bytes: the value's version (2 bytes) and the snapshot epoch (4 bytes).
     let mut value = vec![0; 6];
     value.put_i32(leader_epoch);
     value.put_i64(start);

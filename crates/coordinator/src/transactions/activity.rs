@@ -10,21 +10,22 @@ use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 /// CONCURRENT_TRANSACTIONS, and the client retries.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long an AddPartitionsToTxn request from a broker waits for a transaction to end. The timeout is short because
-/// the request covers many transactions, and the slowest one delays the whole response.
+/// one such request can cover many transactions, and the slowest transaction delays the whole response.
 const BROKERS_TIMEOUT: Duration = Duration::from_millis(100);
 /// The first version of AddPartitionsToTxn that brokers send.
 const OF_BROKERS_FROM: i16 = 4;
 
 /// How long the coordinator remembers that a producer tried to commit before it had written any records.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The minimum delay between handling a transactional id and firing its timer. The delay is needed because one step of
-/// the state machine may handle each id only once.
+/// The minimum delay between handling a transactional id and firing its timer. It ensures that the timer fires in a
+/// later step of the state machine, because one step may handle each id only once.
 const TICK: Duration = Duration::from_millis(1);
 
 /// The work in progress for one transactional id: waiting requests, the transaction timeout and marker writes. It is
 /// not persisted, because a new coordinator resumes the work from the stored transaction.
 ///
-/// Some fields are set before their record is written. A timer rechecks them, in case the log rejects the record.
+/// Some fields are set before the corresponding record is appended. In case the log rejects the record, `Timer::Wake`
+/// checks these fields against the stored transaction.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// The requests that cannot be handled yet, in arrival order.
@@ -66,9 +67,9 @@ impl HeldRequest {
 /// The progress of writing a transaction's markers.
 #[derive(Debug)]
 pub(super) struct MarkerProgress {
-    /// The partitions that still lack a marker; `None` while the first call is under way.
+    /// The partitions that still lack a marker. `None` until a marker request has returned a result.
     pub left: Option<Vec<Partition>>,
-    /// When the missing markers are retried; `None` while a call is known to be in flight.
+    /// When to resend the missing markers. `None` while a marker request is known to be in flight.
     pub again_at: Option<MonotonicTime>,
     /// The backoff before the next retry.
     pub pause: Duration,
@@ -77,7 +78,8 @@ pub(super) struct MarkerProgress {
 }
 
 impl MarkerProgress {
-    /// Returns the state to use when it is unknown which markers were written. All markers are then sent again.
+    /// Returns the progress for a transaction whose written markers are unknown, as after loading. All markers are
+    /// resent at `now`.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
         MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO, awaits_record: false }
     }
@@ -101,8 +103,8 @@ impl Activity {
         self.held.is_empty() && !self.awaits_producer_id && self.markers.is_none() && self.wakes_at.is_none()
     }
 
-    /// Returns the error for a commit of a transaction that has no records. The error is retriable during
-    /// `WAIT_TIMEOUT`, because the records may still arrive.
+    /// Returns the error for a commit of a transaction that has no records. For `WAIT_TIMEOUT` after the producer's
+    /// first attempt, the error is retriable, because the records may still arrive.
     pub fn reject_early_commit(&mut self, sender: TransactionalProducer, now: MonotonicTime) -> ErrorCode {
         let first = match self.early_commit {
             Some((known, first)) if known == sender => first,
@@ -175,8 +177,9 @@ impl Transactions {
         activity
     }
 
-    /// Cleans up after the log rejected a step's records, in which case the step's calls were never sent. Removes and
-    /// returns the held requests, which may be waiting for those calls. The timer resends marker requests.
+    /// Cleans up after the log rejected a step's records, which means that the step's calls were never sent. Removes
+    /// and returns the held requests, because they may be waiting for those calls. Marker requests need no cleanup,
+    /// because `Timer::Wake` resends them.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;

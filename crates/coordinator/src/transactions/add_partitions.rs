@@ -45,7 +45,8 @@ pub(super) fn decide_add_partitions(
         request.verify_only || stored.status == Status::Ongoing && request.partitions.is_subset(&stored.partitions);
     let mut next = match adds_nothing {
         true if new_topics.is_empty() => return Ok(Decision::Reply(reply)),
-        // The topic was recreated after its partition joined the transaction, so only the new topic id is added.
+        // The partitions are already in the transaction, but a topic id is new, as after a topic was recreated. Store
+        // only the new id.
         true => stored.clone(),
         false => stored.with_partitions(&request.partitions, request.bumps_epoch, now),
     };

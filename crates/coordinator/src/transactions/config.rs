@@ -5,7 +5,7 @@ use std::time::Duration;
 pub struct TransactionsConfig {
     /// `transaction.max.timeout.ms`: the longest timeout a client may ask for, in milliseconds.
     pub max_timeout_ms: i32,
-    /// `transactional.id.expiration.ms`: how long an id without transactions is remembered, in milliseconds.
+    /// `transactional.id.expiration.ms`: how long an unused transactional id is kept, in milliseconds.
     pub id_expiration_ms: i64,
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often expired ids are deleted.
     pub id_expiration_check_interval: Duration,

@@ -13,13 +13,14 @@ pub(super) enum Decision {
     Reply(Reply),
     /// The transaction is written, and then the reply is sent.
     Write(Transaction, Reply),
-    /// The open transaction must end first. This state is written to end it, and then the request is handled again.
+    /// The open transaction must be aborted first. The given state starts the abort. After writing it, the coordinator
+    /// handles the request again.
     EndFirst(Transaction),
-    /// The request is decided again once the markers that it waits for are written.
+    /// The request is held, and handled again once the pending transaction markers are written.
     AwaitEnd,
-    /// The commit is rejected with a retriable error, because the transaction has no records yet. Kafka's 4.x client
-    /// can send a commit before its records. It sends the records after a retriable error, and treats any other error
-    /// as fatal.
+    /// The commit is rejected with a retriable error, because the transaction has no records yet. Kafka's 4.x producer
+    /// can send EndTxn before it has sent its records. After a retriable error it sends the records and retries, but it
+    /// treats any other error as fatal.
     IsEarly(TransactionalProducer),
     /// The request is handled again once a new producer id has been allocated.
     AwaitProducerId,

@@ -1,8 +1,9 @@
-//! Markers for topics that are deleted during a transaction and may be undeleted.
+//! Defers the transaction markers for a topic that is deleted during a transaction, because the topic may be undeleted.
 //!
-//! The transaction completes without these markers. The markers stay in the transactional id's record until they are
-//! written to the undeleted topic, or the deleted topic expires. Until then, the partition cannot join another
-//! transaction of the same producer, because that transaction's marker would also commit or abort the earlier records.
+//! The transaction completes without the deferred markers. They stay in the transactional id's record until they are
+//! written to the undeleted topic, or until the deleted topic expires. Meanwhile the affected partitions cannot join
+//! another transaction of the same producer, because that transaction's marker would also commit or abort the earlier
+//! records.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -51,8 +52,8 @@ impl Transaction {
         self.topic_ids.iter().any(|(name, id)| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
     }
 
-    /// Defers an ending transaction's markers for topics that were deleted, or undeleted under another name. Afterwards
-    /// each name in `topic_ids` has one id.
+    /// If the transaction is ending, moves the partitions of topics that were deleted, or undeleted under another name,
+    /// to `deferred`. Afterwards `topic_ids` has only the current id of each topic name.
     pub(super) fn defer_markers(&mut self, image: &MetadataImage) {
         let Status::Ending(end) = self.status else { return };
         let producer = self.producer;
@@ -66,8 +67,8 @@ impl Transaction {
                 self.deferred.push(DeferredMarkers { topic_id, partitions, producer, end, bumps_epoch });
             }
             match current {
-                // A new topic with the same name gets a marker too. Without partition verification, the producer may
-                // have written to it.
+                // If the topic was recreated, the new topic also gets a marker. Without partition verification, the
+                // producer may have written to the new topic.
                 Some(current) => self.topic_ids.insert((name, current)),
                 None => deleted_names.insert(name),
             };
@@ -92,8 +93,8 @@ impl Transactions {
         }
     }
 
-    /// Sets an immediate timer if any deferred markers can be written now. The markers are not sent in the current
-    /// step, because its calls are dropped if the log rejects its records.
+    /// Sets a timer that fires immediately if any deferred markers can be written now. Sending them from the current
+    /// step would be unsafe, because a step's calls are dropped if the log rejects the step's records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);

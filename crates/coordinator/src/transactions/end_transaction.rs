@@ -58,7 +58,7 @@ fn end_with_new_epoch(
             _ if was == end && stored.is_only_fencing() => Ok(renew_producer(stored, unused, now)),
             // This is a retry: the client did not receive the previous response.
             _ if was == end => Ok(Decision::Reply(end_txn_reply(stored.successor()))),
-            // The client wants to commit, but the transaction was already aborted after a timeout.
+            // The client wants to commit, but the coordinator has already aborted the transaction, as after a timeout.
             (TransactionEnd::Aborted, _) => Err(ErrorCode::ProducerFenced),
             (TransactionEnd::Committed, _) => Err(ErrorCode::InvalidTxnState),
         };

@@ -5,11 +5,11 @@ use super::decision::{Decided, Decision, UnusedIds};
 use super::{Reply, Status, Transaction, TransactionsConfig};
 use crate::runtime::TransactionalProducer;
 
-/// Gives the transactional id's client a new epoch, which fences all earlier ones. An open transaction is aborted
-/// first.
+/// Handles InitProducerId: gives the client a new producer epoch, which fences all earlier producers of the
+/// transactional id. An open transaction is aborted first.
 ///
-/// A client that sends its current producer id and epoch (KIP-360) is fenced if another client has initialized the
-/// transactional id since.
+/// A client that sends its current producer id and epoch (KIP-360) gets PRODUCER_FENCED if another client has
+/// initialized the transactional id in the meantime.
 pub(super) fn decide_init_producer_id(
     config: &TransactionsConfig,
     stored: Option<&Transaction>,
@@ -41,7 +41,7 @@ pub(super) fn decide_init_producer_id(
 }
 
 fn check(config: &TransactionsConfig, request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
-    // Two-phase commit (KIP-939) is off, as in Kafka.
+    // Reject two-phase commit (KIP-939) with the error that Kafka returns when the feature is disabled.
     if request.enable2_pc {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);
     }

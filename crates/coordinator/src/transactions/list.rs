@@ -6,7 +6,8 @@ use raftsman_types::WallTime;
 
 use super::{Filter, ListedTransaction, Partition, State, Transaction};
 
-/// Describes a transaction. `left` are the partitions that still need a marker, if known.
+/// Builds a transaction's DescribeTransactions entry. Lists the partitions in `left`, which still need a marker, or all
+/// partitions of the transaction if `left` is `None`.
 pub(super) fn describe(id: &Str, stored: &Transaction, left: Option<&[Partition]>) -> DescribedTransaction {
     let mut topics: BTreeMap<&Str, Vec<i32>> = BTreeMap::new();
     let partitions: Box<dyn Iterator<Item = &Partition>> = match left {

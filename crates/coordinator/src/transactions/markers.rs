@@ -28,7 +28,8 @@ impl Transactions {
         ctx.call_if_written(markers(id, ending, end, None));
     }
 
-    /// Requests the missing markers, or all of them if the progress is unknown.
+    /// Resends the marker request for the partitions in `left`, or for all of the transaction's partitions if `left` is
+    /// `None`.
     pub(super) fn retry_markers(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -51,7 +52,7 @@ impl Transactions {
         self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause, awaits_record: false });
     }
 
-    /// Handles the results of a call for markers, including failures to reach a leader.
+    /// Handles the per-partition results of a [`Call::Markers`], including failures to reach a leader.
     pub(super) fn on_markers_response(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -79,7 +80,8 @@ impl Transactions {
         self.finish_step(ctx, &id);
     }
 
-    /// Completes the transaction after all markers are written. If the log rejects the record, the timer retries.
+    /// Writes the CompleteCommit or CompleteAbort record after all markers are written. If the log rejects that record,
+    /// `Timer::Wake` retries the write.
     pub(super) fn end(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
             markers.again_at = Some(ctx.now.monotonic + BACKOFF.max);
@@ -103,13 +105,13 @@ fn markers(id: &Str, ending: &Transaction, end: TransactionEnd, left: Option<&Ve
     })
 }
 
-/// Whether a partition needs no further marker.
+/// Whether a marker write that returned `error` needs no retry.
 pub(super) fn is_done(error: ErrorCode) -> bool {
     match error {
         ErrorCode::None => true,
         // The partition has already seen a higher producer epoch, which ended the transaction there.
         ErrorCode::InvalidProducerEpoch => true,
-        // The log's format is older than transactions.
+        // The partition's message format predates transactions, so the partition cannot store a marker.
         ErrorCode::UnsupportedForMessageFormat => true,
         _ => false,
     }

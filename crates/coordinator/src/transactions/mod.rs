@@ -1,12 +1,12 @@
-//! Transactions: the machine behind `__transaction_state`.
+//! The transaction coordinator: the state machine behind `__transaction_state`.
 //!
 //! One [`Transaction`] is stored for each transactional id: its producer and the status of its last transaction.
 //! Functions named `decide_…` return the next `Transaction` and never modify the stored one. Waiting requests and the
 //! progress of markers are only in memory (`activity`); after a failover or a rejected write, timers resume the
 //! unfinished work.
 //!
-//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`,
-//! `timers`, `deferred`.
+//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the `decide_…` functions, `markers`, `timers`,
+//! `deferred`.
 
 mod activity;
 mod add_partitions;

@@ -26,8 +26,8 @@ pub struct Record {
     /// The new state of the transactional id.
     pub value: Option<Arc<Transaction>>,
     /// Whether to write the value without tagged fields, so that a migrated cluster can roll back to a Kafka version
-    /// that cannot read them. A coordinator that loads such a value loses the deferred markers and, as in Kafka 3, does
-    /// not recognize retries that use the previous epoch.
+    /// that cannot read tagged fields. Such a value lacks the deferred markers and the previous epoch. After loading
+    /// it, a coordinator does not recognize retries that use the previous epoch, as in Kafka 3.
     pub omits_tags: bool,
 }
 
@@ -193,8 +193,9 @@ fn previous(
     status: Status,
 ) -> Option<TransactionalProducer> {
     if value.previous_producer_id < 0 {
-        // Kafka 4.0 does not store the previous producer id. It is derived only for a commit, which the client always
-        // sends with the preceding epoch. An abort may instead have fenced the client.
+        // Kafka 4.0 does not store the previous producer id. Derive the previous producer only for a commit, which the
+        // client must have requested with the preceding epoch. An abort may have come from the coordinator to fence the
+        // client, and a fenced client must not be accepted as a retry.
         let is_commit = matches!(status, Status::Ending(end) | Status::Ended(end) if end == TransactionEnd::Committed);
         let is_bumped = value.client_transaction_version >= EPOCH_BUMPING_CLIENT && producer.epoch.0 > 0;
         let before = || TransactionalProducer { epoch: ProducerEpoch(producer.epoch.0 - 1), ..producer };
@@ -227,7 +228,8 @@ fn status(number: i8) -> Result<Option<Status>, RecordError> {
         0 => Status::Empty,
         1 => Status::Ongoing,
         2 => Status::Ending(TransactionEnd::Committed),
-        // 7 is PrepareEpochFence: the epoch was bumped to fence the producer, and the transaction must be aborted.
+        // Status 7 is Kafka's PrepareEpochFence: the epoch was bumped to fence the producer, and the transaction must
+        // be aborted.
         3 | 7 => Status::Ending(TransactionEnd::Aborted),
         4 => Status::Ended(TransactionEnd::Committed),
         5 => Status::Ended(TransactionEnd::Aborted),

@@ -12,8 +12,8 @@ use crate::runtime::{TransactionEnd, TransactionalProducer};
 /// A topic name and a partition index.
 pub type Partition = (Str, i32);
 
-/// Topic ids by name, as known to a request's sender. They let the receiver, whose metadata may be older or newer,
-/// detect that a topic was deleted or recreated.
+/// Topic ids by topic name, as known to a request's sender. The receiver's metadata may be older or newer, so the
+/// receiver compares the ids to detect a deleted or recreated topic.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct TopicIds(pub BTreeMap<Str, TopicId>);
 
@@ -30,12 +30,11 @@ impl TopicIds {
     }
 }
 
-/// A request about one transactional id. Requests that name several are split before they arrive
-/// here.
+/// A request to the transaction coordinator. The broker splits requests that name several transactional ids.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
-    /// Gives the transactional id's new producer an id and an epoch, and ends the transaction that
-    /// the previous producer left open.
+    /// Assigns a producer id and epoch to the transactional id's new producer, and aborts any transaction that the
+    /// previous producer left open.
     InitProducerId(InitProducerIdRequest),
     /// Adds partitions to a producer's transaction, or checks that they belong to it.
     AddPartitions(AddPartitions),
@@ -47,7 +46,7 @@ pub enum Request {
     List(Filter),
 }
 
-/// Partitions that are added to a transaction.
+/// An AddPartitionsToTxn request for one transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AddPartitions {
     pub transactional_id: Str,
@@ -107,7 +106,7 @@ pub enum Call {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Markers {
     pub transactional_id: Str,
-    /// Producer and epoch of the markers.
+    /// The producer id and epoch to write into the markers.
     pub producer: TransactionalProducer,
     /// Whether the transaction was committed or aborted.
     pub end: TransactionEnd,
@@ -116,7 +115,8 @@ pub struct Markers {
     pub topic_ids: TopicIds,
     /// Whether these are [`DeferredMarkers`](super::DeferredMarkers).
     pub is_deferred: bool,
-    /// Whether the epoch is higher than that of the transaction's records (`transaction.version` 2).
+    /// Whether the markers' producer epoch is higher than the epoch of the transaction's records (`transaction.version`
+    /// 2).
     pub bumps_epoch: bool,
 }
 
@@ -125,6 +125,6 @@ pub struct Markers {
 pub enum CallResult {
     /// The new producer id for this transactional id.
     ProducerId(Str, Result<ProducerId, ErrorCode>),
-    /// The result of each partition. It is NETWORK_EXCEPTION if the broker could not be reached.
+    /// The original call, and each partition's error code: NETWORK_EXCEPTION if its leader could not be reached.
     Markers(Markers, Vec<(Partition, ErrorCode)>),
 }

@@ -15,10 +15,10 @@ use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Tra
 use crate::Incident;
 use crate::runtime::Origin;
 
-/// The stored state of a transactional id, with the changes of this step.
+/// A transactional id's state, including the records that the current step has written. `None` if the id is unknown.
 pub(super) type Current = Option<Arc<Transaction>>;
 
-/// A request that is being decided.
+/// A request that has no response yet, with its arrival time.
 #[derive(Clone, Copy)]
 struct OpenRequest<'a> {
     origin: &'a Origin,
@@ -55,7 +55,7 @@ impl Transactions {
         }
     }
 
-    /// Handles the result of a call for an unused producer id.
+    /// Handles the result of a [`Call::ProducerId`]: resumes the requests that wait for the new id, or fails them.
     pub(super) fn on_producer_id_response(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -149,7 +149,8 @@ impl Transactions {
         self.activity(id).held.push(held);
     }
 
-    /// Writes a transaction's next state, and starts the timeout or the markers that the state requires.
+    /// Writes a transaction's next state. Starts the transaction timeout if the transaction opens, and sends the
+    /// markers if it is ending.
     pub(super) fn write(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
         // Deferred markers are kept when the producer id or epoch changes.
         next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
@@ -179,8 +180,8 @@ impl Transactions {
     }
 }
 
-/// Whether the record that ends this open transaction could exceed the size limit. That record is slightly larger than
-/// the current record.
+/// Whether an ongoing transaction has grown so large that its PrepareCommit or PrepareAbort record could exceed the
+/// record size limit. That record is slightly larger than the record of the ongoing transaction.
 fn is_too_large(ctx: &EventContext<'_>, id: &Str, next: &Transaction) -> bool {
     next.status == Status::Ongoing && record_bytes(id, next) > ctx.max_record_bytes
 }

@@ -1,4 +1,4 @@
-//! Kafka's error codes, as a table: what each request leads to in each state.
+//! Table tests for the outcome of each transaction request in each transaction state, with Kafka's error codes.
 
 use std::collections::BTreeSet;
 
@@ -118,7 +118,7 @@ const MAPPING: &str = "INVALID_PRODUCER_ID_MAPPING";
 #[rustfmt::skip]
 fn the_client_that_has_the_transactional_id() {
     check(producer(7, 3), &[
-        // Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort
+        // Columns: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort
         ("init",         [WRITTEN, "aborts first", WAITS, WAITS, WRITTEN, WRITTEN]),
         ("add",          [WRITTEN, AGAIN,          WAITS, WAITS, WRITTEN, WRITTEN]),
         ("verify",       [ABORT,   AGAIN,          WAITS, WAITS, ABORT,   ABORT]),
@@ -130,7 +130,8 @@ fn the_client_that_has_the_transactional_id() {
     ]);
 }
 
-/// The client did not get the response to its EndTxn, its transaction has timed out, or its request is late.
+/// A client sends the previous epoch if it missed its EndTxn response, if its transaction has timed out, or if the
+/// request was delayed.
 #[test]
 #[rustfmt::skip]
 fn a_client_with_the_epoch_before() {

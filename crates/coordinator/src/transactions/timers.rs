@@ -47,8 +47,8 @@ impl Transactions {
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
-        // Clear in-memory state that contradicts the stored status. It is left over from a record that the log
-        // rejected.
+        // Clear a timeout or marker progress that contradicts the stored status. Such state is left over when the log
+        // rejects a record.
         if status != Some(Status::Ongoing) {
             activity.times_out_at = None;
         }
@@ -67,7 +67,8 @@ impl Transactions {
                     partitions: open.partitions.len(),
                 });
                 self.activity(id).times_out_at = Some(now + RETRY);
-                // The client can recover: it must abort, and can then start a new transaction.
+                // Keep the producer as `previous`, so that the client can recover by aborting and starting a new
+                // transaction.
                 self.write(ctx, id, &mut current, open.fenced(Some(open.producer), ctx.now.wall));
                 self.resume(ctx, id, &mut current);
             }
@@ -114,8 +115,8 @@ fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
     ctx.deadlines.set(ctx.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
-/// Returns the time until a loaded transaction times out. The result is clamped, because the start time comes from the
-/// previous coordinator's clock.
+/// Returns the time until a loaded transaction times out, but at least `GRACE`. The remaining time is capped at the
+/// transaction timeout, because `started_ms` comes from the previous coordinator's clock.
 fn time_left(stored: &Transaction, ctx: &EventContext<'_>) -> Duration {
     let timeout = i64::from(stored.timeout_ms.max(0));
     let left = stored.started_ms.saturating_add(timeout).saturating_sub(ctx.now.wall.0).clamp(0, timeout);

@@ -19,7 +19,8 @@ pub struct Transaction {
     /// The producer id and epoch before the last epoch bump, kept to recognize a retry from a client that missed the
     /// response.
     pub previous: Option<TransactionalProducer>,
-    /// The client's next producer id. Set only while a transaction is ending and the current id's epochs are exhausted.
+    /// The client's next producer id. Set only while a transaction is ending and the epochs of the current producer id
+    /// are exhausted.
     pub next_producer_id: Option<ProducerId>,
     /// The partitions in which the transaction has or may have records.
     pub partitions: BTreeSet<Partition>,
@@ -31,16 +32,17 @@ pub struct Transaction {
     pub deferred: Vec<DeferredMarkers>,
     /// The longest that a transaction of this client may be open, in milliseconds.
     pub timeout_ms: i32,
-    /// When the last transaction was opened; -1 if this producer has had none.
+    /// When the last transaction started, in milliseconds of wall time, or -1 if this producer has had no transaction.
     pub started_ms: i64,
     /// When the record was written.
     pub updated_ms: i64,
-    /// Whether the client gets a new epoch for each transaction (`transaction.version` 2, KIP-890). Then markers have a
-    /// higher epoch than the transaction's records.
+    /// Whether the client gets a new epoch for each transaction (`transaction.version` 2, KIP-890). If so, the markers
+    /// have a higher epoch than the transaction's records.
     pub bumps_epoch: bool,
 }
 
-/// The markers that could not be written because their topic was deleted. They are written if it is undeleted.
+/// Transaction markers that could not be written because their topic was deleted. They are written if the topic is
+/// undeleted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeferredMarkers {
     pub topic_id: TopicId,
@@ -51,7 +53,7 @@ pub struct DeferredMarkers {
     pub bumps_epoch: bool,
 }
 
-/// The status of an id's last transaction.
+/// The status of a transactional id's last transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
     /// The producer has not had a transaction.
@@ -77,7 +79,7 @@ impl Status {
         }
     }
 
-    /// Whether partitions may have records that are neither committed nor aborted.
+    /// Whether the transaction is ongoing or ending, so that some of its partitions may still lack a marker.
     pub fn is_open(self) -> bool {
         matches!(self, Status::Ongoing | Status::Ending(_))
     }

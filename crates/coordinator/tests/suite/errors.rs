@@ -1,4 +1,4 @@
-//! The error codes of the group APIs, each with one-line requests that cause it.
+//! Tests the error codes of the group APIs. Each case is a one-line request that causes the error.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_coordinator::runtime::RequestId;
 use raftsman_types::ErrorCode;
 
-/// A group `g` in generation 1 with the static leader `i~1` and the dynamic member `c~2`, and a group `s` that only
-/// stores offsets.
+/// Creates a bench with two groups. Group `g` is in generation 1, with the static member `i~1` as leader and the
+/// dynamic member `c~2`. Group `s` only stores offsets.
 fn bench() -> Bench {
     let mut bench = Bench::new(CoordinatorConfig {
         initial_rebalance_delay: Duration::from_millis(10),
@@ -29,7 +29,7 @@ fn bench() -> Bench {
     bench
 }
 
-/// Runs a line and returns its immediate result as one line.
+/// Sends the request in a transcript line. Returns the formatted response, or `waits` if the response is deferred.
 fn run(bench: &mut Bench, line: &str) -> String {
     let parsed = Line::parse(line);
     let request = parsed.request().unwrap_or_else(|| panic!("{line} is no request"));
@@ -38,9 +38,9 @@ fn run(bench: &mut Bench, line: &str) -> String {
     own.unwrap_or_else(|| "waits".to_owned())
 }
 
-/// (line, what its response contains)
+/// Each case is a request as a transcript line, and a text that the response must contain.
 const CASES: &[(&str, &str)] = &[
-    // INVALID_GROUP_ID: members need a name for their group; offsets may be stored without.
+    // INVALID_GROUP_ID: membership requests need a group id, but offset commits and fetches accept an empty id.
     ("join session=10000 protocols=range:A", "INVALID_GROUP_ID"),
     ("heartbeat member=m", "INVALID_GROUP_ID"),
     ("sync member=m", "INVALID_GROUP_ID"),
@@ -84,7 +84,7 @@ const CASES: &[(&str, &str)] = &[
     ("heartbeat g generation=0 member=c~2", "ILLEGAL_GENERATION"),
     ("commit g generation=2 member=c~2 offsets=t-0:1", "ILLEGAL_GENERATION"),
     ("commit n v=8 generation=0 member=m offsets=t-0:1", "ILLEGAL_GENERATION"),
-    // GROUP_ID_NOT_FOUND, where the group does not even store offsets
+    // GROUP_ID_NOT_FOUND is returned only if the group has neither members nor offsets.
     ("commit n v=9 generation=0 member=m offsets=t-0:1", "GROUP_ID_NOT_FOUND"),
     ("commit v=10 generation=0 member=m offsets=t-0:1", "GROUP_ID_NOT_FOUND"),
     ("commit s v=9 generation=0 member=m offsets=t-0:1", "UNKNOWN_MEMBER_ID"),
@@ -95,7 +95,7 @@ const CASES: &[(&str, &str)] = &[
     ("commit s offsets=t-0:1 metadata=123", "t-0:NONE"),
     ("commit s offsets=t-0:1 metadata=äö水", "t-0:NONE"),
     ("commit s offsets=t-0:1 metadata=𝄞𝄞", "OFFSET_METADATA_TOO_LARGE"),
-    // GROUP_SUBSCRIBED_TO_TOPIC, unless the topic is known not to be read
+    // GROUP_SUBSCRIBED_TO_TOPIC is returned unless the coordinator knows that no member subscribes to the topic.
     ("forget g topics=t:0", "t-0:GROUP_SUBSCRIBED_TO_TOPIC"),
     ("forget s topics=t:0", "t-0:NONE"),
     ("forget s topics=other:0", "other-0:NONE"),
@@ -117,7 +117,7 @@ fn every_error_has_its_cause() {
     }
 }
 
-/// The Java consumer treats every other error of these APIs as fatal.
+/// The expected errors are ones that the Java consumer retries. It treats unexpected errors from these APIs as fatal.
 #[test]
 fn a_coordinator_that_is_not_ready_returns_only_retriable_errors() {
     let (loading, unavailable) = (ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable);
@@ -145,7 +145,8 @@ fn a_rebalance_is_told_to_everyone_who_asks() {
     for line in ["heartbeat g member=c~2", "sync g member=c~2"] {
         assert!(run(&mut bench, line).contains("REBALANCE_IN_PROGRESS"), "{line}");
     }
-    // Offsets may be committed until the member joins again, but not before it has its new assignment.
+    // The member may commit offsets until it rejoins. After that, commits fail until the leader has sent the
+    // assignment.
     assert!(run(&mut bench, "commit g generation=1 member=c~2 offsets=t-0:1").contains("NONE"));
     run(&mut bench, "join g member=c~2 protocols=range:B");
     let commit = "commit g generation=2 member=c~2 offsets=t-0:2";

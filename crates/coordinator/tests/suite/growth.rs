@@ -1,5 +1,5 @@
-//! The cost of a request must not grow with the group. The measure is peak memory, which does not depend on the machine
-//! and reveals every copy of all members or topics.
+//! Tests that the cost of a request does not grow with the group. The cost is measured as peak memory, which is
+//! independent of the hardware and reveals any copy of all members or topics.
 
 use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_metadata::MetadataImage;
@@ -8,7 +8,8 @@ use crate::harness::script::Line;
 use crate::harness::{Bench, consumer};
 use crate::memory::measured;
 
-/// The lowest cost among the last five of these lines. `{}` stands for a line's number.
+/// Sends `line` once for each of `numbers`, with `{}` replaced by the number. Returns the lowest peak memory among the
+/// last five requests.
 fn cost(bench: &mut Bench, line: &str, numbers: std::ops::Range<usize>) -> usize {
     let costs = numbers.map(|number| {
         let request = Line::parse(&line.replace("{}", &number.to_string())).request().expect("a request");
@@ -35,7 +36,8 @@ fn joins_and_heartbeats_cost_no_more_in_a_large_group() {
         bench.change_topics(with_topic(&MetadataImage::default(), "t"));
         let mut costs = |members: std::ops::Range<usize>| {
             let (last, joined) = (members.end, cost(&mut bench, join, members));
-            // The group computes an assignment, and sees a change to a topic that it does not subscribe to.
+            // Before measuring heartbeats, let the group compute an assignment, and change a topic that it does not
+            // read.
             bench.pass_to(bench.now_ms() + 4_000);
             cost(&mut bench, join, 0..2);
             bench.change_topics(with_topic(&bench.image, "x"));

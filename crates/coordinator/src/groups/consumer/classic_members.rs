@@ -1,5 +1,5 @@
-//! Serves the classic protocol members that a consumer group has while its clients migrate. These members join, learn
-//! of rebalances from heartbeats, and fetch their partitions with SyncGroup, but none of them is a leader.
+//! Serves the members of a consumer group (KIP-848) that still use the classic protocol during a migration. These
+//! members send JoinGroup, Heartbeat and SyncGroup, but have no group leader: the coordinator assigns partitions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,11 +26,12 @@ use crate::groups::state::consumer::{ConsumerGroup, Member, MemberState, partiti
 use crate::groups::{EventContext, Groups, Reply, consumer_protocol};
 use crate::runtime::Origin;
 
-/// The first version of JoinGroup whose clients handle MEMBER_ID_REQUIRED by rejoining with that id (KIP-394).
+/// From this JoinGroup version on, a client handles MEMBER_ID_REQUIRED by rejoining with the member id from the error
+/// response (KIP-394).
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
-/// The first version of LeaveGroup that names several members (KIP-345).
+/// The first LeaveGroup version that has a list of members (KIP-345).
 const SEVERAL_MEMBERS_FROM: i16 = 3;
-/// The first version of SyncGroup that has to name the protocol (KIP-559).
+/// The first SyncGroup version in which the protocol type and protocol name are required (KIP-559).
 const PROTOCOL_NAMED_FROM: i16 = 5;
 
 impl Groups {
@@ -169,8 +170,8 @@ impl Groups {
         })
     }
 
-    /// Renews a classic member's session. The member is told to rejoin if there is a new target assignment, if
-    /// rejoining would trigger one, or if the member can advance towards its current target assignment.
+    /// Renews a classic member's session. Returns REBALANCE_IN_PROGRESS, which makes the member rejoin, if a new target
+    /// assignment exists or is due, or if the member can advance towards its target assignment.
     pub(in crate::groups) fn heartbeat_in_consumer_group(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -188,7 +189,8 @@ impl Groups {
         let may_differ = self.topics_may_differ(&request.group_id, group);
         let view = DecisionInputs { now: ctx.now, config: ctx.config, image: &self.image };
         let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
-        // Check for topic changes, as ConsumerGroupHeartbeat does, because the group may have only classic members.
+        // Check for topic changes here, because a group with only classic members gets no ConsumerGroupHeartbeat that
+        // would run the check.
         let topics_differ = may_differ
             && group.epoch() == group.assignment_epoch()
             && Draft::of(&request.group_id, Some(group)).hash(view) != group.metadata_hash();
@@ -253,7 +255,7 @@ fn subscription_of(origin: &Origin, request: &JoinGroupRequest) -> ConsumerGroup
     }
 }
 
-/// Whether the joining client is a consumer that shares a protocol with all classic members.
+/// Whether the JoinGroup has protocol type `consumer`, and lists a protocol that all classic members support.
 pub(super) fn supports(group: &ConsumerGroup, request: &JoinGroupRequest) -> bool {
     let is_common = |name: &Str| group.totals().classic_protocols.count::<Str>(name) == group.totals().classic;
     request.protocol_type == *CONSUMER_PROTOCOL_TYPE
@@ -289,8 +291,8 @@ fn can_reconcile(group: &ConsumerGroup, member: &Member) -> bool {
     group.taken_from(member).next().is_none()
 }
 
-/// The id of the member that a LeaveGroup removes. An administrator names static members only by instance id, and may
-/// remove members of both protocols.
+/// Returns the member id for one entry of a LeaveGroup request. An administrator identifies a static member by its
+/// instance id alone, and may remove both classic and consumer protocol members.
 fn find_leaving(group: &ConsumerGroup, named: &MemberIdentity) -> Result<Str, ErrorCode> {
     let Some(instance) = &named.group_instance_id else {
         return group.member(&named.member_id).map(|_| named.member_id.clone()).ok_or(ErrorCode::UnknownMemberId);

@@ -11,7 +11,7 @@ use crate::groups::CoordinatorConfig;
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::state::consumer::{ConsumerGroup, Member};
 
-/// Kafka's numbers for the protocol that a member speaks (KIP-1099).
+/// The values of `MemberType` in a ConsumerGroupDescribe response (KIP-1099).
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 /// The name that is reported as both the group type and the protocol type.

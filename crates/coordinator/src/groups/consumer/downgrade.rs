@@ -28,8 +28,9 @@ impl Draft<'_> {
         self.write(Change::Epoch(None));
     }
 
-    /// Builds the record of a classic group with the same members and partitions. Uses a protocol that all classic
-    /// members support, or else the first protocol of `joining`. Returns `None` if there is neither.
+    /// Builds the record of a classic group with this group's members and assignments. The classic group uses a
+    /// protocol that all classic members support, or else the first protocol of `joining`. Returns `None` if neither
+    /// exists.
     pub fn to_classic_group(
         &self,
         view: DecisionInputs<'_>,
@@ -51,7 +52,7 @@ impl Draft<'_> {
         })
     }
 
-    /// The first protocol that all members of the classic protocol support.
+    /// Returns the first protocol (a client-side assignor, such as `range`) that all classic members support.
     fn common_protocol(&self) -> Option<Str> {
         let mut lists = self.group.members().filter_map(|(_, member)| member.classic_protocols());
         let mut names: Vec<&Str> = lists.next()?.iter().map(|protocol| &protocol.name).collect();
@@ -63,7 +64,7 @@ impl Draft<'_> {
 }
 
 impl ConsumerGroup {
-    /// Whether the joining static member can replace its predecessor without a rebalance.
+    /// Whether the joining static member can replace the member with the same instance id without a rebalance.
     pub(in crate::groups) fn can_replace_without_rebalance(&self, joining: &JoinGroupRequest) -> bool {
         let predecessor = joining.group_instance_id.as_ref().and_then(|instance| self.static_member(instance));
         let subscription =
@@ -71,7 +72,8 @@ impl ConsumerGroup {
         let reads_the_same = predecessor.zip(subscription).is_some_and(|((_, member), subscription)| {
             BTreeSet::from_iter(self.topics_of(member)) == BTreeSet::from_iter(&subscription.topics)
         });
-        // A static member that has left temporarily does not reconcile, so its assignment may differ from its target.
+        // `is_settled` ignores static members that have left temporarily, so also compare each member's current
+        // assignment with its target assignment.
         let has_target = |member: &Member| {
             let assigned = member.current.as_ref().map(|current| partitions_of(&current.assigned));
             assigned.as_ref() == member.target.as_deref()
@@ -113,7 +115,7 @@ impl Member {
         Some(&self.subscription.as_ref()?.classic_member_metadata.as_ref()?.supported_protocols)
     }
 
-    /// Returns a classic member's subscription for its first protocol, which is the protocol it was told to use.
+    /// Returns a classic member's encoded subscription for its first protocol, which the JoinGroup response selects.
     pub(super) fn classic_subscription(&self) -> Option<Bytes> {
         self.classic_protocols()?.first().map(|protocol| protocol.metadata.clone())
     }

@@ -22,7 +22,7 @@ use crate::groups::state::consumer::{Change, ConsumerGroup, Current, Member};
 use crate::groups::{Assignor, CoordinatorConfig, Record, Subscriber};
 use crate::runtime::Now;
 
-/// The inputs of a decision about a group, besides the group itself.
+/// The clock, configuration and cluster metadata with which a request or timer of a group is handled.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct DecisionInputs<'a> {
     pub now: Now,
@@ -49,7 +49,7 @@ pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, ConsumerGroup>,
     pub records: Vec<Record>,
-    /// Whether the removed members owned partitions.
+    /// Whether the members that [`Draft::remove`] removed owned any partitions, which now have no owner.
     pub has_orphans: bool,
     /// Whether the group's topics were checked against the metadata and found unchanged.
     pub has_checked_topics: bool,
@@ -107,7 +107,7 @@ impl<'a> Draft<'a> {
         topics::replica_racks(image, &self.group.subscribed_topics())
     }
 
-    /// Deletes the record of the topics that match a regular expression, if no member subscribes to the expression.
+    /// Deletes the record that lists the topics matching `pattern`, if no member subscribes to `pattern` any more.
     pub fn forget_if_unused(&mut self, pattern: Str) {
         if self.group.totals().patterns.count::<Str>(&pattern) == 0 && self.group.patterns.contains_key(&pattern) {
             self.write(Change::Pattern(pattern, None));
@@ -116,7 +116,8 @@ impl<'a> Draft<'a> {
 
     /// Resolves a regular expression to the matching topics that the caller is authorized to describe.
     pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Subscriber, pattern: Str) {
-        // Compiling should not fail, because every pattern that this or an earlier release has accepted is valid.
+        // Compiling should not fail: `pattern` was validated when it was accepted, and patterns that earlier releases
+        // accepted are still valid.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
         let topics = topics::matching(view.image, caller, &compiled);
         if self.group.patterns.get(&pattern).is_none_or(|known| known.topics != topics) {

@@ -69,9 +69,9 @@ pub(in crate::groups) fn apply_heartbeat(
     })
 }
 
-/// Whether the member seems to have missed a response: it sends an old epoch, or has not reported its new partitions in
-/// time. librdkafka drops a response that has not arrived when the next heartbeat is due, and that heartbeat lists no
-/// partitions.
+/// Whether the member seems to have missed a response: it sends an old epoch, or has not reported its new partitions
+/// within `ASSIGNMENT_ACK_TIMEOUT`. The timeout is needed for librdkafka, which drops a response that has not arrived
+/// when the next heartbeat is due. That next heartbeat omits the owned partitions.
 fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
     if beat.request.member_epoch != epoch {
         return true;
@@ -82,7 +82,7 @@ fn has_missed_response(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoc
         && since.is_some_and(|since| view.now.monotonic >= since + ASSIGNMENT_ACK_TIMEOUT)
 }
 
-/// Whether the partitions that a member reports as owned differ from its assignment.
+/// Whether the partitions that a member reports as owned (`named`) differ from its assignment (`given`).
 pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) -> bool {
     let set = |topics: &[TopicPartitions]| -> BTreeSet<(Uuid, i32)> {
         topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| (topic.topic_id, *index))).collect()
@@ -93,8 +93,8 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
 /// Keeps the target assignment up to date: bumps the group epoch if a subscription or a subscribed topic has changed,
 /// and computes the new assignment when it is due. Regular expressions match only topics that `caller` may describe.
 ///
-/// While an assignment is pending, the check for topic changes waits until that assignment is due. Otherwise every join
-/// would have to hash all of the group's topics.
+/// While the group epoch has no target assignment yet, topics are checked for changes only when the assignment is due.
+/// Otherwise every join would have to hash all of the group's topics.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
@@ -122,7 +122,7 @@ pub(super) fn follow(
     if has_changed || differs && !needs_assignment {
         draft.bump_epoch(hash);
     } else if differs {
-        // The current epoch has no assignment yet, so the change needs no new epoch.
+        // Store the new hash without bumping the group epoch, because the epoch has no target assignment yet.
         draft.write_epoch(draft.group.epoch(), hash);
     }
     draft.has_checked_topics = draft.records.len() == written;
@@ -141,9 +141,9 @@ pub(super) fn is_assignment_due(
     group.epoch() != group.assignment_epoch() && next_assignment_in(group, group_id, view, has_orphans).is_zero()
 }
 
-/// The time until the next assignment may be made. Changes soon after an assignment are batched into the next one. The
-/// wait is shorter if a departed member's partitions are unassigned (`has_orphans`), or if one member has all
-/// partitions, as in a new group after its first join.
+/// Returns the time until the next target assignment may be computed. The wait batches changes that occur soon after an
+/// assignment. The wait is shorter if a departed member's partitions are unassigned (`has_orphans`), or if one member
+/// has all partitions, as in a new group after its first join.
 fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: DecisionInputs<'_>, has_orphans: bool) -> Duration {
     let interval = view.config.consumer.assignment_interval(view.image, group_id);
     let interval = match has_orphans {
@@ -154,21 +154,22 @@ fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: DecisionInput
     interval.saturating_sub(since_assignment(group, view))
 }
 
-/// The time since the last assignment. If the clock was set back, the assignment counts as old.
+/// The time since the last target assignment was computed, or `Duration::MAX` if the clock was set back.
 fn since_assignment(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
 /// Returns the group's preferred heartbeat interval, which is short during a rebalance and grows afterwards. Returns
-/// `Duration::MAX` if a short interval would not help, as in a group without partitions.
+/// `Duration::MAX`, which selects the configured interval, if frequent heartbeats would not speed up a rebalance, as in
+/// a group without partitions.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     let members = group.size();
     let oldest_classic = group.totals().classic_epochs.keys().next();
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
         true => Duration::MAX,
-        // A short interval would not help: classic members learn of the new assignment at their own heartbeat interval,
-        // and their partitions cannot move before then.
+        // Frequent heartbeats would not speed up this rebalance. It waits for classic members, whose heartbeat interval
+        // the coordinator does not control.
         false if oldest_classic.is_some_and(|epoch| *epoch < group.assignment_epoch()) => Duration::MAX,
         false => settling_interval(members),
     }
@@ -216,8 +217,8 @@ pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Rejection {
     Rejection::new(ErrorCode::FencedInstanceId, message)
 }
 
-/// Admits a member with an unknown member id. The member replaces a static member with the same instance id that has
-/// left temporarily or uses the classic protocol.
+/// Admits a new member id. If a static member has the same instance id, the new member replaces it, provided that the
+/// old member has left temporarily or uses the classic protocol.
 fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else { return check_group_size(draft, view) };
@@ -311,7 +312,8 @@ fn is_member_unchanged(before: &ConsumerGroupMemberMetadataValue, beat: MemberHe
         && (&before.client_id, &before.client_host) == (beat.client_id, beat.client_host)
 }
 
-/// Writes a member's subscription if it has changed. Returns whether the member's topics or rack have changed.
+/// Writes a member's metadata record if `after` differs from `before`. Returns whether the member is new, or its
+/// subscription or rack has changed.
 pub(super) fn note(
     draft: &mut Draft<'_>,
     id: &Str,

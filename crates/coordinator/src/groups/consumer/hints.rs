@@ -5,10 +5,11 @@ use raftsman_types::MonotonicTime;
 
 use super::timers::{MemberOf, MemberTimers};
 
-/// How late a heartbeat may be before the member counts as possibly dead.
+/// A member whose heartbeat is overdue by this long may be dead.
 const LATE: Duration = Duration::from_millis(500);
 
-/// The assignor's in-memory inputs, which help it give unowned partitions to members that will learn of them soon.
+/// Assignor inputs that are not stored in the log. The assignor uses them to give unowned partitions to the members
+/// whose next heartbeats are due soonest.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct AssignmentHints<'a> {
     /// The member whose request triggers the assignment. This member learns of its new partitions before the others,
@@ -20,8 +21,8 @@ pub(in crate::groups) struct AssignmentHints<'a> {
 }
 
 impl AssignmentHints<'_> {
-    /// How long it takes until a member learns of an assignment that is made now. `None` if that is
-    /// unknown: the member is late and may be dead, or has not sent a heartbeat yet.
+    /// Returns the time until a member would receive an assignment that is computed now. Returns `None` if the member's
+    /// heartbeat is overdue by `LATE`, or if this coordinator has had no heartbeat from the member yet.
     pub fn reached_in(self, group_id: &Str, member_id: &Str, now: MonotonicTime) -> Option<Duration> {
         if member_id == self.sender {
             return Some(Duration::ZERO);

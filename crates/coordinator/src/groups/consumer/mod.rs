@@ -6,9 +6,9 @@
 //! each member towards its target, one step at a time and without waiting for other members. A member first revokes the
 //! partitions that it loses, then gets each new partition once no other member owns it.
 //!
-//! Decisions are made on a [`Draft`], a working copy of the group that includes the records decided so far. Reading
-//! order: `state::consumer`, `heartbeat`, `reconcile`, `draft`, `serve`; `classic_members`, `upgrade` and `downgrade`
-//! are for groups that change their protocol.
+//! Requests are handled on a [`Draft`], a working copy of the group that includes the records not yet written. Reading
+//! order: `state::consumer`, `heartbeat`, `reconcile`, `draft`, `serve`. The modules `classic_members`, `upgrade` and
+//! `downgrade` handle migration between the classic and consumer protocols.
 
 mod assignor;
 mod check;

@@ -6,7 +6,7 @@ use raftsman_types::Uuid;
 use crate::groups::consumer_protocol::Partitions;
 use crate::groups::state::consumer::{Current, Held, MemberState};
 
-/// The inputs for reconciling a member: its target assignment, and the ownership that constrains its next step.
+/// The inputs for reconciling a member: its target assignment, and which partitions it and other members own.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Goal<'a> {
     /// The member's part of the target assignment.
@@ -94,7 +94,7 @@ mod tests {
         if partitions.is_empty() { Held::new() } else { Held::from([(TOPIC, partitions.iter().copied().collect())]) }
     }
 
-    /// The next state of a member in epoch 5 that has partitions 0 and 1, with a target of epoch 7.
+    /// Reconciles a member in epoch 5 that owns partitions 0 and 1 one step towards a target assignment of epoch 7.
     fn led(state: MemberState, revoking: &[i32], target: &[i32], taken: &[i32], owned: Option<&[i32]>) -> Current {
         let revoking: Vec<(i32, i32)> = revoking.iter().map(|index| (*index, 4)).collect();
         let member = Current {
@@ -133,7 +133,7 @@ mod tests {
             // Another member still owns partition 2.
             (Stable, &[], &[0, 1, 2], &[2], None, (7, Unreleased, &[(0, 3), (1, 5)], &[])),
             (Unreleased, &[], &[0, 1, 2], &[], None, (7, Stable, &[(0, 3), (1, 5), (2, 7)], &[])),
-            // The member still owns partition 8, or may own it.
+            // The member keeps waiting to revoke partition 8 until a heartbeat lists the owned partitions without it.
             (Unrevoked, &[8], &[0, 1], &[], Some(&[0, 1, 8]), (5, Unrevoked, &[(0, 3), (1, 5)], &[(8, 4)])),
             (Unrevoked, &[8], &[0, 1], &[], None, (5, Unrevoked, &[(0, 3), (1, 5)], &[(8, 4)])),
             (Unrevoked, &[8], &[0, 1], &[], Some(&[0, 1]), (7, Stable, &[(0, 3), (1, 5)], &[])),

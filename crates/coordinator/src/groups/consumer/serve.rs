@@ -24,8 +24,8 @@ use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
-/// The delay before checking that a timed-out member is gone. A removal that the log rejected is retried, because the
-/// member would otherwise keep its partitions forever.
+/// The delay before retrying the removal of a timed-out member, in case the log rejected the removal's records. Without
+/// the retry, the member would keep its partitions forever.
 const REMOVAL_RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Looks up a consumer group. `None` if the group is missing or of another type.
@@ -129,31 +129,33 @@ impl Groups {
         if reply.assignment.is_some() {
             return Some(now);
         }
-        // The member may have missed our last response, so its list of owned partitions can be stale.
+        // Do not restart the acknowledgement timeout. `named` can differ from the assignment because the member missed
+        // the last response.
         match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
             Some(response) => response.unacknowledged_since,
             None => named.map(|_| now),
         }
     }
 
-    /// The in-memory inputs of an assignment that is computed during a request from `sender`.
+    /// Returns the [`AssignmentHints`] for an assignment that is computed during a request from `sender`.
     pub(super) fn hints<'a>(&'a self, group_id: &str, sender: &'a Str) -> AssignmentHints<'a> {
         AssignmentHints { sender, timers: &self.member_timers, has_orphans: self.orphaned.contains(group_id) }
     }
 
-    /// Removes the group from `orphaned` once the group epoch has its target assignment.
+    /// Removes the group from `orphaned` once a new target assignment has reassigned the departed members' partitions.
     pub(super) fn forget_orphans(&mut self, draft: &Draft<'_>) {
         if draft.group.epoch() == draft.group.assignment_epoch() {
             self.orphaned.remove(&draft.id);
         }
     }
 
-    /// Whether topics of the group may have changed since it last checked them.
+    /// Whether the metadata of the group's subscribed topics may have changed since the group last checked it.
     pub(super) fn topics_may_differ(&mut self, group_id: &str, group: &ConsumerGroup) -> bool {
         self.topic_changes.needs_check(group_id, |names| group.reads_any(names))
     }
 
-    /// Starts the rebalance timeout for a member that has to revoke partitions, or cancels it.
+    /// Starts a member's rebalance timeout when it begins to revoke partitions. Cancels the timeout if the member has
+    /// nothing to revoke.
     fn time_revocation(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -218,7 +220,7 @@ impl Groups {
         self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
-    /// Restarts the timer of a member that was just removed, in case the log rejects the removal.
+    /// Sets a timer that retries a member's removal, in case the log rejects the removal's records.
     pub(in crate::groups) fn check_again(&mut self, ctx: &mut EventContext<'_>, of: MemberOf<'_>, wait: Wait) {
         self.member_timers.restart(ctx.deadlines, of, wait, ctx.now.monotonic, REMOVAL_RETRY_BACKOFF);
     }
@@ -245,8 +247,7 @@ impl Groups {
         Ok(draft)
     }
 
-    /// Writes a consumer group's records, and removes the classic group of that name if there is
-    /// one.
+    /// Writes a consumer group's records, and removes any classic group with the same group id.
     fn write_group(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return ctx.write(draft.records) };
         if classic.is_in_use() {
@@ -291,8 +292,9 @@ impl Groups {
         self.classic.contains_key(&request.group_id)
     }
 
-    /// Converts a consumer group to a classic one, unless the settings forbid it. The group then rebalances, except
-    /// when a static member replaces its predecessor (`joining`): that member gets its response first.
+    /// Converts a consumer group to a classic group, unless the migration policy or the maximum group size forbids it.
+    /// Starts a rebalance only if `joining` is `None`. Otherwise `joining` is a static member's JoinGroup, which the
+    /// caller must handle before any rebalance starts.
     fn downgrade_to_classic_group(
         &mut self,
         ctx: &mut EventContext<'_>,

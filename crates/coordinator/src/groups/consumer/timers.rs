@@ -41,12 +41,12 @@ pub(in crate::groups) struct MemberTimers {
     last_responses: HashMap<Str, BTreeMap<Str, LastResponse>>,
 }
 
-/// What the coordinator has to remember of its last response to a member's heartbeat.
+/// What the coordinator remembers about its last heartbeat response to a member.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct LastResponse {
     pub pace: Pace,
-    /// When a consumer group member was sent partitions that it has not yet reported as owned. The member may have
-    /// missed that response.
+    /// The time at which a consumer group member was sent an assignment that it has not yet reported as owned. If the
+    /// report takes too long, the assignment is sent again.
     pub unacknowledged_since: Option<MonotonicTime>,
 }
 
@@ -75,7 +75,7 @@ impl MemberTimers {
         self.groups.get(group).is_some_and(|waits| waits.contains_key(&(member.clone(), wait)))
     }
 
-    /// Records a heartbeat, and returns the time until the member's next one (see [`Pace::after`]).
+    /// Records a heartbeat, and returns the heartbeat interval to send to the member (see [`Pace::after`]).
     pub fn next_interval_ms(
         &mut self,
         of: MemberOf<'_>,
@@ -90,7 +90,7 @@ impl MemberTimers {
         pace.interval_ms()
     }
 
-    /// Sets [`LastResponse::unacknowledged_since`] of a member whose heartbeat was recorded.
+    /// Sets a member's [`LastResponse::unacknowledged_since`]. Call `next_interval_ms` first, which creates the entry.
     pub fn set_unacknowledged_since(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
         if let Some(response) = self.last_responses.get_mut(group).and_then(|responses| responses.get_mut(member)) {
             response.unacknowledged_since = since;

@@ -10,7 +10,7 @@ use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
 use crate::groups::Subscriber;
 
-/// The matching topics that the subscriber is authorized to describe.
+/// Returns the topics that match `pattern` and that `subscriber` is authorized to describe.
 pub(super) fn matching(image: &MetadataImage, subscriber: &Subscriber, pattern: &ClientPattern) -> Vec<Str> {
     let Subscriber { caller, authorizer } = subscriber;
     let names = image.topic_ids.keys().filter(|name| pattern.matches(name));
@@ -30,7 +30,7 @@ pub(in crate::groups) fn hash(image: &MetadataImage, names: &BTreeSet<Str>) -> i
     fnv(START, bytes)
 }
 
-/// The racks of the replicas of these topics.
+/// Returns, for each partition of the topics in `names`, the racks that its replicas are in.
 pub(super) fn replica_racks<'a>(image: &'a MetadataImage, names: &BTreeSet<Str>) -> ReplicaRacks<'a> {
     let rack = |broker: &BrokerId| image.broker(*broker)?.rack.as_deref().filter(|rack| !rack.is_empty());
     let mut racks = ReplicaRacks::new();

@@ -16,14 +16,13 @@ const UNSET: i64 = -1;
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Keep {
     Offset,
-    /// Offset 0, without the sender's leader epoch and metadata.
+    /// Store offset 0, and drop the leader epoch and metadata of the commit.
     Start,
     Nothing,
 }
 
-/// Returns the records and the response for an offset commit whose sender is already validated. Each offset gets a
-/// record, or an error if its metadata is too large or `check` rejects the partition. `check` also selects what is
-/// stored.
+/// Returns the records and the response for an offset commit whose sender is already validated. A partition fails if
+/// its metadata is too large or `check` returns an error. Otherwise the [`Keep`] from `check` selects what is stored.
 pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
@@ -35,7 +34,7 @@ pub(crate) fn decide_commit(
     let mut records = Vec::new();
     let reply = build_response(request, |topic, partition| {
         let metadata = partition.committed_metadata.as_ref();
-        // Kafka counts UTF-16 code units.
+        // Kafka measures the metadata in UTF-16 code units, although the limit's name says bytes.
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
             return ErrorCode::OffsetMetadataTooLarge;
         }

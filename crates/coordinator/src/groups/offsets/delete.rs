@@ -13,8 +13,8 @@ use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
 use crate::runtime::DeletedTopic;
 
 /// Handles OffsetDelete. Returns tombstones for the requested offsets, except for topics that the group is subscribed
-/// to (KIP-496). An offset that does not exist is not an error. A pending offset of an open transaction is discarded
-/// when the transaction ends.
+/// to (KIP-496). An offset that does not exist is not an error. A tombstone also cancels an offset that is pending in
+/// an open transaction: the offset is discarded when the transaction ends.
 pub(crate) fn decide_delete_offsets(
     stored: &Stored,
     request: &OffsetDeleteRequest,
@@ -48,7 +48,7 @@ pub(crate) fn rejected_delete(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }
 
-/// Returns tombstones for a group and all its offsets, those of open transactions included.
+/// Returns tombstones for a group and all its offsets, including offsets that are pending in open transactions.
 pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record> {
     let group = stored.state().group(group_id);
     let offsets = group.into_iter().flat_map(StoredGroup::offsets).map(|(topic, partition, _)| (topic, partition));
@@ -61,8 +61,8 @@ pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record
     records
 }
 
-/// Returns tombstones for the offsets of deleted topics, those of open transactions included. An offset that was
-/// committed with another topic id stays: it belongs to a later topic of the same name.
+/// Returns tombstones for the offsets of deleted topics, including offsets that are pending in open transactions. An
+/// offset that was committed with another topic id is kept, because it belongs to a recreated topic of the same name.
 pub(crate) fn decide_delete_topics(
     stored: &Stored,
     deleted: &[DeletedTopic],

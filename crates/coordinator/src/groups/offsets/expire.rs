@@ -10,16 +10,16 @@ use crate::groups::{CoordinatorConfig, Record, StoredGroup};
 /// When the retention of a group's offsets starts (KIP-211, KIP-496).
 #[derive(Debug)]
 pub(crate) enum Retention<'a> {
-    /// The group is empty: retention starts when it became empty, or at the commit if that is
-    /// later.
+    /// The group is empty. An offset's retention starts when the group became empty or when the offset was committed,
+    /// whichever is later.
     Empty {
         /// When the last member left, in milliseconds of wall time; negative if not known.
         since_ms: i64,
     },
-    /// The group's members subscribe to these topics, whose offsets are kept. For other topics, retention starts at the
-    /// commit.
+    /// The group's members subscribe to these topics, whose offsets never expire. The retention of any other offset
+    /// starts at its commit time.
     Subscribed(&'a BTreeSet<Str>),
-    /// The group only stores offsets: retention starts at each commit.
+    /// The group has no membership and is used only to store offsets. An offset's retention starts at its commit time.
     Unmanaged,
     /// The group's subscriptions are unknown, so no offset expires.
     Kept,

@@ -7,7 +7,7 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use crate::groups::{RecordKey, State, Stored, StoredGroup};
 
-/// The offset of a partition for which none is committed.
+/// The offset that is returned for a partition without a committed offset.
 const NO_OFFSET: i64 = -1;
 
 /// Returns the requested offsets, or all offsets of the group. A missing offset is not an error.
@@ -44,7 +44,7 @@ pub(crate) fn fetch_stable(stored: &Stored, request: &OffsetFetchRequestGroup) -
     fetched
 }
 
-/// The response to a fetch that failed as a whole.
+/// The response to an OffsetFetch that failed for the whole group.
 pub(crate) fn rejected_fetch(group_id: &Str, error: ErrorCode) -> OffsetFetchResponseGroup {
     OffsetFetchResponseGroup { group_id: group_id.clone(), topics: Vec::new(), error_code: error.code() }
 }

@@ -4,7 +4,7 @@ use raftsman_types::{CollectMap, Uuid};
 
 use crate::groups::consumer_protocol::Partitions;
 
-/// A member as the assignor sees it.
+/// The assignor's input for one share group member.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader<'a> {
     pub topics: &'a BTreeSet<Uuid>,
@@ -64,9 +64,9 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
     }
 }
 
-/// Assigns more members to each partition that has fewer than [`members_per_partition`], so that an additional member
-/// takes load off all partitions. Among equally loaded members, prefers those whose own partition already has enough
-/// members, because they have spare capacity.
+/// Adds members to each partition until it has as many as [`members_per_partition`] asks for. A new member thus takes
+/// load off all partitions, not just one. Among equally loaded candidates, prefers a member that reads a partition that
+/// already has enough members, because that member has spare capacity.
 fn even_out(
     readers: &[Reader<'_>],
     counts: &BTreeMap<Uuid, i32>,
@@ -100,8 +100,8 @@ fn even_out(
     }
 }
 
-/// Returns, for each topic, how many members should share each of its partitions. Every member counts in equal
-/// fractions towards all partitions that it subscribes to, and the sum is rounded up. With equal subscriptions, this is
+/// Returns, for each topic, how many members should share each of its partitions. A member that subscribes to n
+/// partitions adds 1/n to each of them, and each partition's sum is rounded up. With equal subscriptions, the result is
 /// Kafka's `ceil(members / partitions)`.
 fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> BTreeMap<Uuid, usize> {
     const ONE_MEMBER: u64 = 1 << 32;
@@ -117,7 +117,7 @@ fn members_per_partition(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -
 }
 
 impl Reader<'_> {
-    /// The partitions that the member has and still subscribes to.
+    /// The partitions of the member's last target assignment whose topics the member still subscribes to.
     fn kept(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.target.into_iter().flatten().filter(|(topic, _)| self.topics.contains(*topic));
         topics.flat_map(|(topic, partitions)| partitions.iter().map(move |partition| (*topic, *partition)))

@@ -89,7 +89,7 @@ impl Draft<'_> {
         let member = self.group.member(id).cloned().unwrap_or_default();
         let epoch = self.group.assignment_epoch();
         let before = member.current.clone().unwrap_or_default();
-        // A member that sends a full request or an earlier epoch may have missed the last response.
+        // A member may have missed the last response if it joins, resends its subscription, or sends an earlier epoch.
         let is_full_request =
             request.member_epoch == JOIN_GROUP_MEMBER_EPOCH || request.subscribed_topic_names.is_some();
         let may_have_missed = is_full_request || request.member_epoch != before.epoch;
@@ -107,8 +107,8 @@ impl Draft<'_> {
         Ok(is_new.then_some(partitions))
     }
 
-    /// The partitions that a member may read now. While a new assignment is pending, deleted and unsubscribed topics
-    /// are removed from the old target.
+    /// Returns the partitions that a member may read now: its target assignment. While a new assignment is pending,
+    /// deleted and unsubscribed topics are left out.
     fn partitions_of(&self, member: &ShareMember) -> Partitions {
         let mut partitions = member.target.as_deref().cloned().unwrap_or_default();
         if self.is_behind() {
@@ -157,7 +157,8 @@ impl Draft<'_> {
         hash_topics(self.image, &self.group.subscribed_topics())
     }
 
-    /// Records changes to the group's topics. Returns whether they require a new epoch.
+    /// Writes a record for newly created partitions of the subscribed topics. Returns whether the topics have changed
+    /// in a way that requires a new group epoch.
     pub fn check_topics(&mut self) -> bool {
         self.note_created_partitions();
         !self.records.is_empty() || !self.is_behind() && self.hash() != self.group.metadata_hash()
@@ -169,32 +170,33 @@ impl Draft<'_> {
         let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
         let hash = if is_due { self.hash() } else { self.group.metadata_hash() };
         if has_changed || hash != self.group.metadata_hash() {
-            // A change of topics alone needs no new epoch, because the current epoch has no assignment yet.
+            // If only the hash has changed, keep the group epoch, because that epoch has no target assignment yet.
             self.write_epoch(self.group.epoch() + i32::from(has_changed), hash);
         }
         self.assign_if_due(interval);
     }
 
-    /// Starts the next epoch, for which all members get new targets.
+    /// Bumps the group epoch, so that a new target assignment will be computed.
     pub fn start_epoch(&mut self) {
         self.write_epoch(self.group.epoch() + 1, self.hash());
     }
 
     fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
         if !self.group.exists() && self.image.origin.is_some() {
-            // Write a classic group tombstone first. Kafka creates a classic group for any offset that it replays, and
-            // without the tombstone fails to load a share group of the same name.
+            // Write a classic group tombstone first, so that Kafka can still load this log. Kafka creates a classic
+            // group for any offset that it replays, and that group would conflict with a share group of the same id.
             self.records.insert(0, Record::Group { group: self.id.clone(), value: None });
         }
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
     }
 
-    /// Whether the newest epoch has no assignment yet.
+    /// Whether the group epoch has no target assignment yet.
     pub fn is_behind(&self) -> bool {
         self.group.epoch() > self.group.assignment_epoch()
     }
 
-    /// The time until the group epoch's assignment is due. `None` if that assignment exists.
+    /// Returns the time until the next target assignment is due, or `None` if the group epoch already has its
+    /// assignment.
     pub fn assignment_in(&self, interval: Duration) -> Option<Duration> {
         self.is_behind().then(|| interval.saturating_sub(self.since_assignment()))
     }
@@ -205,8 +207,8 @@ impl Draft<'_> {
         u64::try_from(self.now.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
     }
 
-    /// Computes the group epoch's target assignment if it is due. Joins soon after an assignment are batched into the
-    /// next one, because an assignment can write a record for every member.
+    /// Computes the group epoch's target assignment if `interval` has passed since the last assignment. The wait
+    /// batches joins, which matters because each assignment can write a record for every member.
     fn assign_if_due(&mut self, interval: Duration) {
         if self.assignment_in(interval) != Some(Duration::ZERO) {
             return;

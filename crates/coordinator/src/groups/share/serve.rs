@@ -88,8 +88,8 @@ impl Groups {
         let members = draft.group.size();
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
-            // Lengthen the interval only gradually, because members take over a departed member's partitions only with
-            // their next heartbeats.
+            // Return to the configured interval only gradually. If another member leaves soon, the remaining members
+            // learn of its partitions only with their next heartbeats.
             None => calming_interval(members, draft.since_assignment()),
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
@@ -104,8 +104,8 @@ impl Groups {
         })
     }
 
-    /// Returns whether the group's topics have changed. They are rechecked only if a metadata change may affect them.
-    /// `draft` must have no records yet.
+    /// Returns whether the metadata of the group's subscribed topics has changed. Skips the check if no metadata change
+    /// has affected these topics. `draft` must have no records yet.
     fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
         if !draft.group.exists() || !self.topic_changes.needs_check(&draft.id, |names| draft.group.reads_any(names)) {
             return false;

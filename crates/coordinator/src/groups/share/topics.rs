@@ -1,9 +1,9 @@
 //! Tracks the partitions for which a share group has state, and sets the start offsets of newly created partitions.
 //!
-//! `share.auto.offset.reset` applies only to partitions that exist when the group subscribes. All records of a later
-//! partition are newer than the subscription, so the group begins at its first offset (KAFKA-20742). That applies to
-//! partitions added to a topic that the group knows, and to a topic that is created, or created again, while a member
-//! subscribes to its name.
+//! `share.auto.offset.reset` applies only to partitions that exist when the group subscribes. A partition that is
+//! created later has only records that are newer than the subscription, so the group reads it from its first offset
+//! (KAFKA-20742). This covers partitions added to an existing topic, and topics that are created or recreated while a
+//! member subscribes to their name.
 //!
 //! A new partition is *initializing* until the share coordinator has stored its start offset. An initializing partition
 //! is not assigned, because the partition leader would apply `share.auto.offset.reset` to it.
@@ -41,8 +41,8 @@ enum StartPosition {
 }
 
 impl Draft<'_> {
-    /// Records the topics and partitions that were created since the group's last epoch. Must be called before
-    /// subscriptions change, and before an epoch starts.
+    /// Records the subscribed topics and partitions that were created since the group's last epoch. Call this before
+    /// changing a subscription or bumping the group epoch.
     pub fn note_created_partitions(&mut self) {
         let names = self.group.subscribed_topics();
         let image = self.image;
@@ -105,7 +105,7 @@ fn partitions_from(topic: &TopicImage, first: usize) -> TopicPartitionsInfo {
 }
 
 impl ShareGroup {
-    /// The partitions whose start offsets the share coordinator may not have yet.
+    /// The new partitions whose start offsets the share coordinator has not yet confirmed as stored.
     fn initializing(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.topics.iter().flat_map(|value| &value.initializing_topics);
         topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)))

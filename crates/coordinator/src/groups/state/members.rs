@@ -6,9 +6,9 @@ use raftsman_protocol::Str;
 
 use super::tally::{Delta, Tally};
 
-/// The stored state of a member of a group. Each field is one record.
+/// The stored state of a consumer, share or streams group member, built from the member's records.
 pub trait StoredMember: Debug + Clone + Default + PartialEq {
-    /// Sums over all members, so that a heartbeat need not look at each of them.
+    /// Running counts over all members of a group, so that a heartbeat need not iterate over the members.
     type Totals: Debug + Clone + Default + PartialEq;
 
     /// Whether the member exists. False if only leftover records of a removed member remain.
@@ -24,7 +24,7 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
     fn recount(totals: &mut Self::Totals, before: &Self, after: &Self);
 }
 
-/// The record that stores a group's epoch. Each group protocol has its own.
+/// The record that stores a group's epoch. Consumer, share and streams groups each have their own record type.
 pub trait EpochRecord {
     fn epoch(&self) -> i32;
     fn metadata_hash(&self) -> i64;
@@ -69,7 +69,8 @@ impl<E: EpochRecord, M: StoredMember> Membership<E, M> {
         self.assignment.map_or(0, |(_, timestamp)| timestamp)
     }
 
-    /// Changes the stored state of a member. A member without any record is removed.
+    /// Applies `change` to a member's stored state, and updates the totals. Removes the member's entry if none of its
+    /// records remain.
     pub(super) fn change(&mut self, id: &Str, change: impl FnOnce(&mut M)) {
         let before = self.by_id.get(id).cloned().unwrap_or_default();
         let nobody = M::default();

@@ -1,5 +1,5 @@
-//! The records of `__consumer_offsets`, and the state that replaying them gives. The rules that
-//! decide records are in the modules of each kind of group.
+//! The records of `__consumer_offsets`, and the state that results from replaying them. The logic that decides which
+//! records to write is in the module of each group type.
 
 pub mod consumer;
 mod members;
@@ -142,7 +142,8 @@ impl State {
         readers.filter_map(move |(_, group)| self.groups.get_key_value(group))
     }
 
-    /// Name and id of every topic with a committed offset. The id is zero if the offset was committed without one.
+    /// Returns the name and id of every topic with a committed offset. The id is `Uuid::ZERO` if the offset was
+    /// committed without a topic id.
     pub fn topics(&self) -> BTreeSet<(Str, Uuid)> {
         let mut topics = BTreeSet::new();
         for stored in self.groups.values() {
@@ -160,7 +161,7 @@ impl StoredGroup {
         self.metadata.is_some() || self.consumer.is_some() || self.share.is_some() || self.streams.is_some()
     }
 
-    /// All offsets with topic and partition.
+    /// Returns the group's committed offsets as (topic, partition, value).
     pub fn offsets(&self) -> impl Iterator<Item = (&Str, i32, &OffsetCommitValue)> {
         self.offsets
             .iter()

@@ -11,15 +11,15 @@ use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
 const GROUP_METADATA_KEY: i16 = 2;
-/// The key version of a retired record, in which the previews in Kafka 3.9 and 4.0 stored a share group's topics. The
-/// metadata hash has replaced that record.
+/// The key version of an obsolete record, which is skipped on load. The share group previews in Kafka 3.9 and 4.0
+/// stored a group's topics in this record. The metadata hash has replaced it.
 const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
 /// The value version that is written by default for offset commits and classic groups, as in Kafka. It is the newest
 /// version without tagged fields.
 const PLAIN_VALUE: i16 = 3;
-/// The only value version with an expiry time.
+/// The only version of `OffsetCommitValue` that has an expiry time.
 const EXPIRING_OFFSET_VALUE: i16 = 1;
-/// The first value version with a topic id.
+/// The first version of `OffsetCommitValue` that has a topic id.
 const TOPIC_ID_OFFSET_VALUE: i16 = 4;
 
 /// One record of `__consumer_offsets`. A `None` value is a tombstone.
@@ -30,7 +30,7 @@ pub enum Record {
         group: Str,
         topic: Str,
         partition: i32,
-        /// The offset and what was committed with it.
+        /// The offset with its leader epoch, metadata and timestamps.
         value: Option<OffsetCommitValue>,
     },
     /// A classic group's metadata, written when an assignment completes or the group becomes empty.
@@ -52,7 +52,7 @@ pub enum Record {
 pub enum RecordKey {
     /// Group, topic and partition of an offset.
     Offset(Str, Str, i32),
-    /// A classic group.
+    /// The key of a classic group's record: the group id.
     Group(Str),
     /// The key of a consumer group record: the group id, and the key within that group.
     Consumer(Str, ChangeKey),

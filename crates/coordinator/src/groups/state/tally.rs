@@ -15,7 +15,7 @@ pub enum Delta {
 }
 
 impl Delta {
-    /// Changes a total by this amount. Totals of hashes may wrap around.
+    /// Adds `amount` to `total` or subtracts it. The arithmetic wraps, because some totals are sums of hashes.
     pub fn apply(self, total: &mut usize, amount: impl Into<usize>) {
         *total = match self {
             Delta::Add => total.wrapping_add(amount.into()),
@@ -70,7 +70,7 @@ impl<K: Ord + Clone> Tally<K> {
         self.0.keys()
     }
 
-    /// The keys that occur, from `first` on.
+    /// The distinct keys that are greater than or equal to `first`, in ascending order.
     pub fn keys_from(&self, first: K) -> impl Iterator<Item = &K> {
         self.0.range::<_, K>(first..).map(|(key, _)| key)
     }

@@ -1,11 +1,11 @@
-//! Divides tasks among members evenly, give or take one, and moves as few as possible. Active tasks are balanced
-//! overall, and stateful tasks, which cost more, are also balanced separately.
+//! The sticky task assignor. The members' active task counts differ by at most one, and as few tasks as possible move.
+//! Stateful tasks cost more, so they are also balanced among themselves.
 //!
 //! A restarted application is a new member without tasks. The member reports the tasks whose state it has on disk, and
 //! gets those tasks back where balance allows, because restoring a large state takes hours.
 //!
-//! For the same reason a task stays on the member that has its state until the new owner has a copy. The new owner gets
-//! the task as a warm-up task meanwhile, and a later assignment completes the move.
+//! To avoid waiting for a restore, a task also stays on the member that has its state until the new owner has caught
+//! up. Meanwhile the new owner runs it as a warm-up task, and a later assignment completes the move.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -19,15 +19,16 @@ use super::topology::TaskPlan;
 use crate::groups::config::Standbys;
 use crate::groups::state::streams::{Role, Task, Tasks};
 
-/// A member, as the assignor sees it.
+/// The assignor's input for one streams group member.
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
-    /// The id of the member's process. Its members share state on disk, so a process never gets the same task twice.
+    /// The id of the member's process. The members of a process share state on disk, so a process must never get the
+    /// same task twice.
     pub process_id: &'a str,
     /// The member's part of the last target assignment.
     pub target: Option<&'a Tasks>,
-    /// The tasks whose state is on the member's disk, with the offsets that it has reached.
+    /// The tasks whose state is on the member's disk, each with the changelog offset that the state has reached.
     pub states: &'a [TaskOffset],
     /// The tasks whose state on the member's disk is within the acceptable recovery lag.
     pub caught_up: Vec<TaskId<'a>>,
@@ -44,8 +45,9 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Assigns each task to a member, and the standbys of each stateful task to other processes if there are enough. The
-/// result is in the order of `members`, and has at most `warmups` warm-up tasks.
+/// Assigns each task to a member. Assigns the standbys of a stateful task to other processes, as far as there are
+/// enough processes. Returns each member's tasks in the order of `members`, with at most `warmups` warm-up tasks in
+/// total.
 pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
@@ -99,7 +101,7 @@ enum Holding {
     Copy,
     /// The member has a warm-up task.
     Warmup,
-    /// The member has an older state on its disk.
+    /// The member does not have the task in any role, but still has state for it on disk.
     OldState,
 }
 
@@ -158,8 +160,8 @@ impl<'a> Assignment<'a> {
                 _ => rest.push(*place),
             }
         }
-        // Active tasks stay with their owners, up to each owner's quota. An owner with too many tasks first loses those
-        // whose state is also in another process.
+        // Active tasks stay with their owners, up to each owner's quota. An owner that is over its quota first loses
+        // the tasks whose state another process also has.
         let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
             match self.holder(&place, Holding::Task) {
@@ -193,7 +195,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// Keeps a stateful task on its previous holder if the new owner's state has not caught up. For the first `warmups`
-    /// of these tasks, the new owner gets a warm-up task. The other moves wait for later assignments.
+    /// such tasks, the new owner gets a warm-up task. The remaining tasks start warming up in later assignments.
     fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
@@ -218,12 +220,12 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Returns the index of the best-ranked member whose previous copy of the task is of kind `has`, such as a standby.
+    /// Returns the index of the best-ranked previous holder of the task whose [`Holding`] is `has`.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
 
-    /// Whether a process other than the task's owner has its state.
+    /// Whether more than one process has the task or its state.
     fn is_elsewhere(&self, place: &TaskId<'a>) -> bool {
         let holders = self.before.get(place).map(Vec::as_slice).unwrap_or_default();
         let process = |holder: &PreviousHolder| self.members[holder.member].process_id;
@@ -312,7 +314,7 @@ impl Shares {
         Shares { taken, each, with_one_more }
     }
 
-    /// Counts one more task for the member if its share allows that. Returns whether the task was counted.
+    /// Adds one task to the member's count if its quota allows. Returns false if the quota is used up.
     fn take(&mut self, member: usize) -> bool {
         let taken = self.taken[member];
         if taken == self.each && self.with_one_more > 0 {

@@ -108,8 +108,8 @@ pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted too, because the member may have missed
-    /// the response with the new epoch, provided that the heartbeat lists only tasks that are assigned to the member.
+    /// Checks the member epoch of a heartbeat. The previous epoch is also accepted if the heartbeat lists only tasks
+    /// that are assigned to the member. Such a member has probably missed the response with the new epoch.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self
@@ -121,8 +121,9 @@ impl Member {
 }
 
 impl StreamsGroup {
-    /// Checks that the sender may commit offsets. If the commit is from an earlier epoch, returns the member, and the
-    /// caller must check each partition with `check_commit_of`. Otherwise returns `None`.
+    /// Checks that the sender may commit offsets. Returns `Some(member)` if the commit has an earlier epoch than the
+    /// member, in which case the caller must check each partition with `check_commit_of`. Returns `None` if no further
+    /// check is needed.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();

@@ -41,8 +41,8 @@ impl<'a> Draft<'a> {
         Draft { id: id.detached(), group, records: Vec::new(), writes_kafkas_numbers: false }
     }
 
-    /// Makes the draft write member states in Kafka's numbering, unless the cluster may have a broker of an earlier
-    /// release. Such a broker would misread the states, and could give an active task to two members.
+    /// Makes the draft encode member states with Kafka's codes, unless the cluster may have a broker of an earlier
+    /// Raftsman release. Such a broker would misread the codes, and could give an active task to two members.
     pub(super) fn in_cluster(self, image: &MetadataImage) -> Draft<'a> {
         let writes_kafkas_numbers = image.origin.is_some() || image.feature_level(RAFTSMAN_METADATA_VERSION) >= 1;
         Draft { writes_kafkas_numbers, ..self }
@@ -79,7 +79,7 @@ impl<'a> Draft<'a> {
         self.write(Change::Epoch(None));
     }
 
-    /// Starts the next epoch if members, topics or settings have changed since the last one.
+    /// Bumps the group epoch if members, topics or settings have changed since the current epoch began.
     pub(super) fn follow(&mut self, view: DecisionInputs<'_>, has_changed: bool, survey: &Survey) {
         let topology_epoch = self.group.topology.as_ref().map_or(-1, |topology| topology.epoch);
         let standbys = view.config.streams.standbys(view.image, &self.id);
@@ -119,7 +119,8 @@ impl<'a> Draft<'a> {
             target: member.target.as_deref(),
             states: progress_of(id).map(|progress| progress.reached.as_slice()).unwrap_or_default(),
             caught_up: progress_of(id).map(|progress| progress.caught_up(acceptable_lag)).unwrap_or_default(),
-            // A new coordinator has no lag reports yet, but a member with warm-up tasks is known to send them.
+            // A new coordinator has no lag reports yet. A member with warm-up tasks must have sent such reports
+            // earlier.
             reports_lag: progress_of(id).is_some_and(|progress| progress.ends.is_some())
                 || member.warmups().next().is_some(),
             tags: member.metadata.as_deref().map(|metadata| metadata.client_tags.as_slice()).unwrap_or_default(),

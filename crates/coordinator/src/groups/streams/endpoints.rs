@@ -1,5 +1,5 @@
-//! The endpoints for interactive queries: Kafka Streams tells its users which instance has which
-//! partitions.
+//! Builds the endpoint information for interactive queries, from which Kafka Streams learns which application instance
+//! hosts which partitions.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,7 +10,7 @@ use raftsman_protocol::messages::streams_group_records::Subtopology;
 
 use crate::groups::state::streams::{Member, Role, StreamsGroup, inputs, of_role};
 
-/// The partitions of all members that have an endpoint (`application.server`).
+/// Returns the endpoint (`application.server`) and the partitions of each member that has an endpoint.
 pub(super) fn find(group: &StreamsGroup, image: &MetadataImage) -> Vec<EndpointToPartitions> {
     if group.totals().endpoints == 0 {
         return Vec::new();
@@ -38,7 +38,8 @@ fn of_member(
     })
 }
 
-/// Returns the input partitions of `tasks`. A task reads nothing from a topic that has no partition with its index.
+/// Returns the input partitions of `tasks`. Skips partitions that do not exist, because an input topic can have fewer
+/// partitions than its subtopology has tasks.
 fn topics(
     subtopologies: &Subtopologies<'_>,
     tasks: &BTreeMap<Str, Vec<i32>>,
@@ -58,9 +59,9 @@ fn topics(
     topics
 }
 
-/// Returns the endpoint information epoch: a hash of the data behind [`find`], or 0 if there are no endpoints. A member
-/// that sends a different value is sent the endpoints again. Unlike a counter, the hash is the same on a new
-/// coordinator.
+/// Returns the endpoint information epoch, or 0 if there are no endpoints. A member whose heartbeat has a different
+/// epoch is sent the result of [`find`] again. The epoch is a hash of the endpoints, tasks and topics rather than a
+/// counter, so that a new coordinator computes the same value.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

@@ -42,13 +42,14 @@ pub(super) struct MemberHeartbeat<'a> {
     pub client_host: &'a Str,
     /// How long the group still waits for more members before its first assignment.
     pub first_assignment_in: Duration,
-    /// Why internal topics could not be created the last time.
+    /// The error from the last attempt to create internal topics, if that attempt failed.
     pub failure: Option<&'a str>,
     /// The task offsets that the sender has reported, including in this heartbeat.
     pub progress: &'a Progress,
     /// The task offsets that the other members have reported.
     pub others: Option<&'a HashMap<Str, Progress>>,
-    /// The cached result of validating the topology, if its topics have not changed since.
+    /// The cached result of checking the topology against the cluster's topics. `None` if those topics may have
+    /// changed.
     pub survey: Option<&'a Arc<Survey>>,
 }
 
@@ -61,7 +62,8 @@ impl<'a> MemberHeartbeat<'a> {
 /// The response to a heartbeat, and the internal topics that are missing.
 #[derive(Debug)]
 pub(super) struct HeartbeatOutcome {
-    /// The response without its heartbeat interval, which also depends on how punctual the member is.
+    /// The response without its heartbeat interval. The caller derives the interval from `wanted_interval`, and
+    /// lengthens it if the member's heartbeats have been late.
     pub response: StreamsGroupHeartbeatResponse,
     pub wanted_interval: Duration,
     pub missing: Vec<CreatableTopic>,
@@ -101,8 +103,8 @@ pub(super) fn apply_heartbeat(
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    // A member that missed the last response is sent its tasks again. While a new assignment is delayed, only
-    // revocations are urgent.
+    // Resend the tasks if the member's epoch or reported tasks show that it missed a response. While a new assignment
+    // is delayed, a mismatch of tasks causes a resend only if the member has tasks to revoke.
     let has_others = || owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
     let is_urgent = !is_delayed || !current.revoking.is_empty();
     let has_new_tasks = !Arc::ptr_eq(&before, &current) && before.assigned != current.assigned;
@@ -138,8 +140,8 @@ pub(super) fn apply_heartbeat(
     Ok(HeartbeatOutcome { response, wanted_interval, missing, survey })
 }
 
-/// Whether one of the sender's warm-up tasks has caught up, and no assignment is pending that would make the task
-/// active.
+/// Whether a new group epoch is needed to promote a warm-up task: one of the sender's warm-up tasks has caught up, and
+/// no assignment is pending yet.
 fn has_warmed_up(group: &StreamsGroup, beat: MemberHeartbeat<'_>, acceptable_lag: i64) -> bool {
     let mut warmups = group.member(&beat.request.member_id).into_iter().flat_map(Member::warmups);
     group.epoch() == group.assignment_epoch()
@@ -223,9 +225,9 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
     u64::try_from(now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// Returns the group's preferred heartbeat interval. It is short while the group rebalances or waits for internal
-/// topics, and then grows only gradually, so that a departed member's tasks move soon. Missing source topics do not
-/// shorten the interval, because clients wait only two heartbeat intervals for those topics to appear.
+/// Returns the group's preferred heartbeat interval. The interval is short while the group rebalances or waits for
+/// internal topics. Afterwards it grows only gradually, so that a departed member's tasks move soon. Missing source
+/// topics do not shorten the interval, because clients wait only two heartbeat intervals for those topics to appear.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
@@ -276,8 +278,8 @@ fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'
     })
 }
 
-/// Admits a member with an unknown member id. The member replaces a static member with the same instance id that has
-/// left temporarily.
+/// Admits a new member id. If a static member has the same instance id, the new member replaces it, provided that the
+/// old member has left temporarily.
 fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Rejection> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else {

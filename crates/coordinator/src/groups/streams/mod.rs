@@ -1,10 +1,11 @@
 //! Streams groups (KIP-1071): the instances of a Kafka Streams application share its *tasks*.
 //!
-//! An application sends its topology: subtopologies with the topics that they read and keep state in. Each subtopology
-//! has as many tasks as its largest input topic has partitions. The coordinator asks for missing internal topics to be
-//! created, and as soon as all topics exist, it makes a target assignment. Members reconcile as in consumer groups: a
-//! task is revoked before another member gets it. Besides its active tasks, a member may replicate the state of other
-//! members' tasks (standby tasks), and restore the state of tasks that will move to it (warm-up tasks).
+//! An application sends its topology: a list of subtopologies, each with its input and changelog topics. Each
+//! subtopology has as many tasks as its largest input topic has partitions. The coordinator requests the creation of
+//! missing internal topics, and computes a target assignment as soon as all topics exist. Members reconcile as in
+//! consumer groups: a task is revoked before another member gets it. Besides its active tasks, a member may replicate
+//! the state of other members' tasks (standby tasks), and restore the state of tasks that will move to it (warm-up
+//! tasks).
 //!
 //! Everything but [`SoftState`] is durable. Reading order: `state::streams`, `topology`, `assignor`, `heartbeat`,
 //! `reconcile`, `serve`.

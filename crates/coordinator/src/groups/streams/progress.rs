@@ -1,4 +1,5 @@
-//! Tracks the changelog offsets that members report, to decide when a task's state has caught up enough to take over.
+//! Tracks the changelog offsets that members report, to decide when a member's state has caught up enough for the
+//! member to take over the active task.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -9,17 +10,17 @@ use raftsman_types::{CollectMap, MonotonicTime};
 
 use crate::groups::state::streams::{Member, Role, Task};
 
-/// The offset that Kafka Streams reports if it does not know one.
+/// The value that Kafka Streams reports for an unknown offset.
 const UNKNOWN: i64 = i64::MAX;
 /// A warm-up task with an unknown changelog end offset is considered caught up once it has not advanced for this long.
-/// Kafka Streams learns the end offset only from records that it reads, so a task with nothing to read reports none.
+/// Kafka Streams learns the end offset only by reading records, so a task with nothing to restore never reports it.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
-/// The task offsets that a member has reported. Each is a sum over the task's changelogs.
+/// The task offsets that a member has reported. A task offset is the sum of the offsets in the task's changelogs.
 #[derive(Debug, Clone, Default)]
 pub(in crate::groups) struct Progress {
     pub reached: Vec<TaskOffset>,
-    /// The changelog end offsets. `None` if the member reports none, like Kafka Streams before 4.4.
+    /// The changelog end offsets. `None` if the member does not report them, as with Kafka Streams before 4.4.
     pub ends: Option<Vec<TaskOffset>>,
     /// The offset of each warm-up task, and since when it has been at that offset.
     warming: BTreeMap<Task, (Option<i64>, MonotonicTime)>,

@@ -1,7 +1,7 @@
 use crate::groups::state::consumer::MemberState;
 use crate::groups::state::streams::{Current, Held, OUTDATED, Role, Task, Tasks};
 
-/// The inputs for reconciling a member: its target assignment, and the ownership that constrains its next step.
+/// The inputs for reconciling a member: its target assignment, and which tasks it and other members own.
 #[derive(Clone, Copy)]
 pub(super) struct Goal<'a> {
     /// The member's part of the target assignment.
@@ -90,7 +90,7 @@ mod tests {
         type List<'a> = &'a [(Role, i32)];
         type Case<'a> =
             (MemberState, List<'a>, List<'a>, List<'a>, Option<List<'a>>, (i32, MemberState, List<'a>, List<'a>));
-        // A member in epoch 5 that has the active tasks 0 and 1, on the way to epoch 7.
+        // Each case starts with a member in epoch 5 that owns the active tasks 0 and 1. The target epoch is 7.
         let cases: &[Case<'_>] = &[
             (Stable, &[], &[(Active, 0), (Active, 2)], &[], None, (5, Unrevoked, &[(Active, 0)], &[(Active, 1)])),
             (
@@ -101,7 +101,7 @@ mod tests {
                 Some(&[(Active, 0)]),
                 (7, Stable, &[(Active, 0), (Active, 2)], &[]),
             ),
-            // The member must revoke active task 1 before it gets the standby.
+            // The member must revoke active task 1 before it gets task 1 as a standby.
             (Stable, &[], &[(Active, 0), (Standby, 1)], &[], None, (5, Unrevoked, &[(Active, 0)], &[(Active, 1)])),
             // Another member still owns task 2.
             (
@@ -112,7 +112,7 @@ mod tests {
                 None,
                 (7, Unreleased, &[(Active, 0), (Active, 1)], &[]),
             ),
-            // The member may still own task 8.
+            // The heartbeat omits the owned tasks, so the revocation of task 8 is not confirmed yet.
             (
                 Unrevoked,
                 &[(Active, 8)],

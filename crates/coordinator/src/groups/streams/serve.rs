@@ -33,8 +33,8 @@ pub(in crate::groups) fn rejected_heartbeat(error: ErrorCode, message: Option<St
     }
 }
 
-/// Returns the missing topics that the member is not authorized to create. As in Kafka, one such topic prevents the
-/// creation of all of them.
+/// Returns the missing internal topics that the member is not authorized to create. If there are any, the caller
+/// creates no topics at all, as in Kafka.
 fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [CreatableTopic]) -> Vec<&'a Str> {
     let may_create = |name: &Str| {
         let any = (Operation::Create, Resource::Cluster);
@@ -136,8 +136,8 @@ impl Groups {
         Ok(response)
     }
 
-    /// Checks that a new streams group may use the group id. An id that has only committed offsets or an empty classic
-    /// group is free.
+    /// Checks that a new streams group may use the group id. The id is free even if it has committed offsets or belongs
+    /// to an empty classic group.
     fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
         let group_id = &request.group_id;
         let stored = state.group(group_id);
@@ -179,7 +179,8 @@ impl Groups {
         }
     }
 
-    /// Starts the rebalance timeout for a member that has to revoke tasks, or cancels it.
+    /// Starts a member's rebalance timeout when it begins to revoke tasks. Cancels the timeout if the member has
+    /// nothing to revoke.
     fn time_task_revocation(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -240,8 +241,7 @@ impl Groups {
         self.check_again(ctx, MemberOf(group_id, member_id), wait);
     }
 
-    /// Writes a streams group's records, and removes the empty classic group of that name if there
-    /// is one.
+    /// Writes a streams group's records, and removes any empty classic group with the same group id.
     fn write_streams_group(&mut self, ctx: &mut EventContext<'_>, draft: Draft<'_>) {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return ctx.write(draft.records) };
         classic.cancel_timers(ctx.deadlines);

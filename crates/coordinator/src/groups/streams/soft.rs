@@ -21,7 +21,7 @@ pub(in crate::groups) struct SoftState {
     pub(super) first_assignment: MonotonicTime,
     /// The member that has asked to shut down the whole application.
     shutdown: Option<Str>,
-    /// What members have reported about the state of their tasks.
+    /// The task offsets that each member has reported, by member id.
     pub(super) progress: HashMap<Str, Progress>,
     pub(super) survey: Option<Arc<Survey>>,
     /// The earliest time of the next attempt to create internal topics.
@@ -40,8 +40,8 @@ pub struct TopicsToCreate {
 }
 
 impl SoftState {
-    /// Returns the first member that requested the application's shutdown. `asking` is the sender of the current
-    /// heartbeat if it requests a shutdown, and is recorded if it is the first.
+    /// Returns the id of the first member that requested the application's shutdown. If no member has done so yet,
+    /// first records `asking`, which is the current sender's id if its heartbeat requests a shutdown.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
         if self.shutdown.is_none() {
             self.shutdown = asking.map(Str::detached);

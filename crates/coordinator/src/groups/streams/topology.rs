@@ -12,7 +12,7 @@ use raftsman_types::{CollectMap, listed};
 
 use crate::groups::state::streams::inputs;
 
-/// The maximum number of topics that a message lists by name. Further topics are only counted.
+/// The maximum number of topics that an error or status message lists by name. Further topics are only counted.
 pub(super) const TOPICS_IN_MESSAGES: usize = 10;
 
 /// The tasks of each subtopology.
@@ -35,7 +35,7 @@ pub(super) enum TopologyError {
     WronglyPartitioned(String),
     /// These internal topics are missing. The coordinator has to create them.
     MissingInternal(Vec<CreatableTopic>),
-    /// The topology contradicts itself.
+    /// The topology is inconsistent, for example because a subtopology has no input topic.
     Invalid(String),
 }
 
@@ -240,8 +240,8 @@ mod tests {
         image
     }
 
-    /// `sources > sinks ; repartitioned ; changelogs`, where `name=3` asks for a number of partitions. All inputs of a
-    /// subtopology whose line ends with `joined` are a copartition group.
+    /// Parses a subtopology from `source topics ; repartition sinks ; repartition sources ; changelogs`. `name=3` sets
+    /// a topic's partition count. If the line ends with `joined`, all input topics form one copartition group.
     fn subtopology((position, line): (usize, &&'static str)) -> Subtopology {
         let (line, is_joined) = line.strip_suffix(" joined").map_or((*line, false), |line| (line, true));
         let mut parts = line.split(';').map(|part| part.split_whitespace().map(Str::copy_from).collect::<Vec<_>>());
@@ -304,10 +304,10 @@ mod tests {
             (&["in ; ; ; in"], "3"),
             // Partition counts propagate through subtopologies that are listed out of order.
             (&["; c ; b", "; b ; a", "in ; a", "; ; c"], "creates a=3 b=3 c=3"),
-            // In a cycle, the topic that feeds the cycle decides the count.
+            // Topic `a` is in a cycle, so it gets the partition count of `in`, which feeds the cycle.
             (&["in ; a", "; a ; a"], "creates a=3"),
             (&["in ; a", "; ; a=7"], "creates a=7"),
-            // A join uses the partition count of the existing topic.
+            // A repartition topic that is joined with a source topic gets the source topic's partition count.
             (&["wide ; a", "in ; ; a joined"], "creates a=3"),
             (&["wide ; a", "in ; b", "; ; a b joined"], "creates a=5 b=5"),
             (&["wide ; a", "in ; b", "; ; a b=4 joined"], "creates a=4 b=4"),

@@ -154,7 +154,8 @@ fn records_that_come_back_often_are_delivered_in_smaller_numbers() {
         sizes.push(acquired.iter().map(|acquired| acquired.last - acquired.first + 1).sum::<i64>());
         partition.release(at(1), &"a".into(), &limits);
     }
-    // The fourth delivery has half of the records, and the last delivery has one record at a time.
+    // The fourth attempt delivers only half of the 8 records, and the fifth and last attempt delivers them one at a
+    // time.
     assert_eq!(sizes, [8, 8, 8, 4, 1, 1, 1, 1, 4, 1, 1, 1, 1]);
     assert_eq!(partition.start(), 18);
 }
@@ -200,7 +201,7 @@ enum Step {
     },
     Wait(u64),
     Leave(u8),
-    /// The next leader resumes from the stored state.
+    /// Simulates a leader change: the share partition is reloaded from its stored state.
     Reload,
 }
 

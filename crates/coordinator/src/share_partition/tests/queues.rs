@@ -1,4 +1,5 @@
-//! Retry backoff, delays and order by key, with a leader that stores its state in a share coordinator.
+//! Tests retry backoff, delivery delays and ordering by key, with a leader that stores its state in a share
+//! coordinator.
 
 use super::Acknowledgement::{Accept, Reject, Release};
 use super::*;
@@ -67,7 +68,7 @@ impl Queue {
         }
     }
 
-    /// Stores the changes. Returns the records that the coordinator has written.
+    /// Persists the leader's pending changes in the share coordinator. Returns the records that the coordinator wrote.
     fn store(&mut self) -> Vec<Record> {
         let Some((changes, change)) = self.kept.next_write() else { return Vec::new() };
         let records = write(&mut self.coordinator, Action::Write(change));
@@ -79,7 +80,8 @@ impl Queue {
         records
     }
 
-    /// Replaces the coordinator and the leader.
+    /// Simulates a failover of both the share coordinator and the partition leader, which reload from the compacted
+    /// log.
     fn fail_over(&mut self) {
         let mut loaded = State::new();
         self.compacted.iter().for_each(|record| ShareState::replay(&mut loaded, record));
@@ -265,7 +267,8 @@ fn a_compacted_record_frees_its_key() {
     assert_eq!(queue.poll(), [2]);
 }
 
-/// Each step is the duration of one job. The workers start one after another, and ask for 500 records at a time.
+/// Processing one record takes one simulation step. One more worker starts in each step, and each worker fetches up to
+/// 500 records at a time.
 #[test]
 fn fifty_workers_stay_busy_with_a_thousand_keys() {
     const STEPS: usize = 300;

@@ -65,7 +65,7 @@ fn golden_bytes_are_kafkas() {
     assert_eq!(value.unwrap(), expected.concat());
 }
 
-/// Kafka 4.3 writes the same bytes, except for the last tagged field, which holds the client's previous epoch.
+/// Raftsman writes the same bytes as Kafka 4.3, plus one more tagged field that holds the client's previous epoch.
 #[test]
 fn a_client_with_new_epochs_is_stored_as_kafka_does() {
     let kafkas = bytes(
@@ -110,7 +110,8 @@ fn a_value_takes_the_lowest_version_that_holds_it() {
     assert_eq!(version(Transaction { next_producer_id: Some(ProducerId(6)), ..open() }), 1);
 }
 
-/// Kafka before 4.4 does not say which epoch a client had before its transaction ended.
+/// Kafka before 4.4 does not store the epoch that a client had before its transaction ended, so decoding must derive
+/// it.
 #[test]
 fn a_client_of_kafkas_coordinator_can_repeat_its_request() {
     let value = |producer_epoch, previous_producer_id, transaction_status| TransactionLogValue {

@@ -53,19 +53,20 @@ pub enum Seen<M: Machine> {
     Wrote(M::Record),
     NotWritten(M::Record),
     Responded(RequestId, RequestOutcome<M>),
-    /// The shard has sent the call with this index to another broker.
+    /// The shard has sent a request to another broker. The value is the request's index in `Bench::calls`.
     Called(usize),
     Reloaded,
 }
 
-/// What is in the log.
+/// An entry of the bench's in-memory log: a record with its transactional producer, if any, or a transaction marker.
 #[derive(Debug)]
 pub enum Entry<R> {
     Record(R, Option<ProducerId>),
     Marker(ProducerId, TransactionEnd),
 }
 
-/// A shard with a log of its own: appends succeed and commit immediately unless a test says otherwise.
+/// A shard with an in-memory log. Appends succeed and commit immediately, unless a test sets `reject_next` or clears
+/// `commits`.
 pub struct Bench<M: Machine> {
     pub shard: Shard<M>,
     pub config: Arc<M::Config>,
@@ -74,7 +75,7 @@ pub struct Bench<M: Machine> {
     pub reject_next: Option<ErrorCode>,
     /// Requests to other brokers that have no response yet.
     pub calls: Vec<M::Call>,
-    /// The cluster's topics, and settings of groups.
+    /// The cluster metadata, which holds the topics and the per-group settings.
     pub image: Arc<MetadataImage>,
     pub max_record_bytes: usize,
     pub incidents: Vec<Incident>,
@@ -127,7 +128,7 @@ impl<M: Machine> Bench<M> {
         self.step(Event::CallResult(response))
     }
 
-    /// Lets time pass, stopping at each deadline.
+    /// Advances the clock to `ms`, and fires each timer at its deadline. Returns the effects, grouped by time.
     pub fn pass_to(&mut self, ms: u64) -> Vec<(u64, Vec<Seen<M>>)> {
         let mut all: Vec<(u64, Vec<Seen<M>>)> = Vec::new();
         while let Some(due) = self.shard.next_deadline().filter(|due| due.as_millis() <= ms) {
@@ -193,7 +194,7 @@ impl<M: Machine> Bench<M> {
         stored
     }
 
-    /// Replays the log from this entry on.
+    /// Replays the log into `stored`, starting at the entry with index `first`.
     pub fn replay_from(&self, first: usize, stored: &mut Stored<M>) {
         for entry in &self.log[first..] {
             match entry {
@@ -205,8 +206,7 @@ impl<M: Machine> Bench<M> {
         }
     }
 
-    /// The state that another broker would load from the compacted log. All transactions must be
-    /// over.
+    /// The state that another broker would load from the compacted log. No transaction may be open.
     pub fn compacted(&self) -> M::State {
         let mut ends: HashMap<ProducerId, TransactionEnd> = HashMap::new();
         let mut newest = HashMap::new();

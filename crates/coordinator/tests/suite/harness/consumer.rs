@@ -1,7 +1,6 @@
-//! Groups of the new protocol as lines of a transcript: `beat g member=a topics=t` joins,
-//! `beat g member=a epoch=1 owned=t:0` goes on, and `beat g member=a epoch=-1` leaves.
-//! `topic t partitions=3` creates a topic, or lets it grow; `on=1,2,1` names the broker of each
-//! partition.
+//! Transcript commands for consumer groups (KIP-848). `beat g member=a topics=t` joins group `g`,
+//! `beat g member=a epoch=1 owned=t:0` sends a heartbeat, and `beat g member=a epoch=-1` leaves. `topic t partitions=3`
+//! creates a topic or adds partitions, and its option `on=1,2,1` names the broker of each partition.
 
 use std::sync::Arc;
 
@@ -19,18 +18,18 @@ use raftsman_types::{BrokerEpoch, BrokerId, Caller, ErrorCode, IncarnationId, Pr
 
 use super::script::Line;
 
-/// The id of the topic with this name.
+/// Returns the test id of a topic: the first byte of its name, repeated.
 pub fn id_of(topic: &str) -> Uuid {
     Uuid([topic.as_bytes()[0]; 16])
 }
 
-/// The name of the topic with this id.
+/// The inverse of [`id_of`]: returns the first character of the topic's name.
 fn name_of(id: &Uuid) -> char {
     char::from(id.0[0])
 }
 
-/// The metadata after a line that changes it: `topic`, `no-topic`, `broker`, `group-config`, or
-/// `brokers-config`.
+/// Applies a `topic`, `no-topic`, `broker`, `group-config` or `brokers-config` line to a copy of `image`. Returns
+/// `None` for any other line.
 pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
     let mut image = image.clone();
     let name: Arc<str> = line.subject.as_str().into();
@@ -41,7 +40,7 @@ pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
             let mut partition =
                 || PartitionImage { replicas: Vec::from_iter(brokers.next()), ..PartitionImage::default() };
             let partitions = (0..line.number("partitions", 1)).map(|index| (index, Arc::new(partition())));
-            // A topic that is created again has another id.
+            // The option `id=` gives a recreated topic a different topic id.
             let id = TopicId(id_of(line.text("id").as_deref().unwrap_or(&name)));
             let topic = TopicImage { id, name: Arc::clone(&name), partitions: partitions.collect() };
             image.topics.insert(id, Arc::new(topic));
@@ -91,7 +90,8 @@ fn broker(id: BrokerId, rack: &str) -> BrokerRegistration {
     }
 }
 
-/// Parses a `beat` line. Joining members send all fields, others only those in the line.
+/// Parses a `beat` line as a ConsumerGroupHeartbeat. A join (epoch 0) gets defaults for the rebalance timeout and the
+/// owned partitions. Other heartbeats have only the fields that the line sets.
 pub fn heartbeat(line: &Line) -> Request {
     let epoch = line.number("epoch", 0);
     let list = |key: &str| {

@@ -1,4 +1,5 @@
-//! Requests and responses as the lines of a transcript: `join g v=5 member=c~1 protocols=range:A`.
+//! Parses and formats the lines of group coordinator test transcripts, such as
+//! `join g v=5 member=c~1 protocols=range:A`.
 
 use std::collections::HashMap;
 
@@ -21,10 +22,10 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::{RequestOutcome, Seen, consumer, share, streams};
 
-/// The middle of every id that the counting generator makes.
+/// The constant part of the member ids that `CountingRng` generates. Transcripts abbreviate it as `~`.
 const UUID: &str = "-00000000-0000-4000-8000-00000000000";
 
-/// One line's words: a verb, what it is about, and settings.
+/// A parsed transcript line of the form `verb subject key=value ...`. The subject is usually a group id.
 #[derive(Default)]
 pub struct Line {
     pub verb: String,
@@ -184,7 +185,7 @@ impl Line {
     }
 }
 
-/// A producer in a transaction.
+/// Returns a transactional producer with this id and epoch 0.
 pub fn producer(id: i64) -> TransactionalProducer {
     TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(0) }
 }

@@ -1,5 +1,5 @@
-//! Share groups as lines of a transcript: `share-beat g member=a topics=t` joins, with an epoch it heartbeats or
-//! leaves.
+//! Transcript commands for share groups. `share-beat g member=a topics=t` joins group `g`. With a positive `epoch=` the
+//! line sends a heartbeat, and with `epoch=-1` it leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Plays transcripts: commands, each followed by its effects (lines that start with `>`).
+//! Runs test transcripts. A transcript lists commands, each followed by its expected effects on lines that start with
+//! `>`.
 
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, TransactionEnd};
 use raftsman_types::{ErrorCode, ProducerId};
@@ -6,13 +7,13 @@ use raftsman_types::{ErrorCode, ProducerId};
 use super::script::{Line, producer, topic_id};
 use super::{BenchOf, SeenOf};
 
-/// What a machine adds to the language of transcripts.
+/// How a coordinator state machine parses transcript commands and formats their effects.
 pub trait Scripted: Machine {
-    /// The settings that a `config` line names, or the defaults.
+    /// Returns the configuration that a `config` line sets, or the default configuration if `line` is `None`.
     fn config(line: Option<&Line>) -> Self::Config;
     /// Parses a line as a request, with its version.
     fn request(line: &Line) -> Option<(i16, Self::Request)>;
-    /// Commands that only this machine has.
+    /// Runs a command that is specific to this state machine and is not a request.
     fn run(_bench: &mut BenchOf<Self>, line: &Line) -> Vec<SeenOf<Self>> {
         panic!("{} is no command", line.verb)
     }
@@ -93,7 +94,7 @@ fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Ve
     }
 }
 
-/// The line's subject is the producer's id.
+/// Returns the producer id from a line such as `commit-transaction 7`.
 fn transaction(line: &Line) -> ProducerId {
     producer(line.subject.parse().expect("a producer id")).id
 }

@@ -1,8 +1,8 @@
-//! Streams groups as lines of a transcript: `thread g member=a reads=in` joins, `thread g member=a epoch=2 owns=0_0`
-//! goes on, and `thread g member=a epoch=-1` leaves. `counts=in` is an application that groups its input first:
-//! subtopology 0 writes to `r`, and 1 reads that and keeps state, with `l` as its changelog. `states=1_0:7` says that
-//! the member has the state of that task up to offset 7, `ends=1_0:9` where its changelog ends, and `warms=1_0` that it
-//! is a warm-up task.
+//! Transcript commands for streams groups. `thread g member=a reads=in` joins group `g`,
+//! `thread g member=a epoch=2 owns=0_0` sends a heartbeat, and `thread g member=a epoch=-1` leaves. `counts=in` selects
+//! a stateful topology: subtopology 0 repartitions topic `in` into `r`, and subtopology 1 reads `r` and has the
+//! changelog `l`. For task `1_0`, `states=1_0:7` reports state up to offset 7, `ends=1_0:9` reports the changelog end
+//! offset, and `warms=1_0` reports the task as a warm-up task.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,8 @@ pub fn request(line: &Line) -> Option<Request> {
     }
 }
 
-/// Parses a line as a heartbeat. Joining members send all fields, others only those in the line.
+/// Parses a `thread` line as a StreamsGroupHeartbeat. A join (epoch 0) gets defaults for all required fields. Other
+/// heartbeats have only the fields that the line sets.
 fn heartbeat(line: &Line) -> StreamsGroupHeartbeatRequest {
     let epoch = line.number("epoch", 0);
     let joins = epoch == 0;
@@ -52,7 +53,7 @@ fn heartbeat(line: &Line) -> StreamsGroupHeartbeatRequest {
     }
 }
 
-/// A task as Kafka Streams names it: `1_0` is the partition 0 of the subtopology 1.
+/// Parses a Kafka Streams task id: `1_0` is partition 0 of subtopology 1.
 fn task(name: &str) -> Option<TaskIds> {
     let (subtopology, partition) = name.split_once('_')?;
     Some(TaskIds {

@@ -1,5 +1,5 @@
-//! Transactions as the lines of a transcript: `init t`, `add t producer=1.0 partitions=a-0`, `commit t producer=1.0`.
-//! A producer is written as its id and epoch.
+//! Transcript commands for the transaction coordinator, such as `init t`, `add t producer=1.0 partitions=a-0` and
+//! `commit t producer=1.0`. A producer is written as `id.epoch`.
 
 use std::collections::BTreeSet;
 
@@ -35,8 +35,9 @@ impl Scripted for Transactions {
         Some((5, request(line)?))
     }
 
-    /// Runs the commands that complete the oldest call: `id 7` or `id NETWORK_EXCEPTION`, and `marked`, optionally with
-    /// `failed=a-0:NOT_LEADER_OR_FOLLOWER`. `stored t producer=7.32766` puts a record into the log.
+    /// Runs a command that is not a request. `id 7` or `id NETWORK_EXCEPTION` completes the oldest call for a producer
+    /// id. `marked` completes the oldest call for markers, optionally with `failed=a-0:NOT_LEADER_OR_FOLLOWER`.
+    /// `stored t producer=7.32766` puts a record into the log and reloads the shard.
     fn run(bench: &mut BenchOf<Transactions>, line: &Line) -> Vec<SeenOf<Transactions>> {
         if line.verb == "stored" {
             let producer = parse_producer(&line.text("producer").expect("a producer"));
@@ -73,7 +74,9 @@ impl Scripted for Transactions {
     }
 }
 
-/// `topic a`, `delete a`, `forget a` and `undelete a as=b`. The last three take the topic's `id`.
+/// Applies a topic command to a copy of `image`. `topic a` creates a topic, `delete a` deletes it, `undelete a as=b`
+/// restores it under the name `b`, and `forget a` makes the deletion final. In the last three, `a` stands for the topic
+/// id.
 fn change_topics(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
     if !matches!(line.verb.as_str(), "delete" | "forget" | "undelete") {
         return change(image, line);
@@ -93,7 +96,7 @@ fn change_topics(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
     Some(image)
 }
 
-/// A transactional id whose producer has had no transaction yet.
+/// Returns the record of a transactional id whose producer has had no transaction yet.
 pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
     let transaction = Transaction {
         status: Status::Empty,

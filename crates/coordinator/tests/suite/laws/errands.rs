@@ -1,5 +1,5 @@
-//! A toy coordinator: it has other brokers run errands and stores the results. Transactions may set
-//! results, too.
+//! A toy coordinator for testing the runtime. It sends named jobs (*errands*) to other brokers, and stores their
+//! results. A result can also be written in a transaction.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use raftsman_coordinator::runtime::{
 use raftsman_protocol::{EncodeError, Reader, Str, Writer};
 use rand::Rng;
 
-/// The requests that wait for the result of each errand.
+/// The toy coordinator's in-memory state: the requests that wait for each errand's result.
 #[derive(Debug, Default)]
 pub struct Errands {
     waiting: BTreeMap<Str, Vec<RequestId>>,
@@ -18,7 +18,7 @@ pub struct Errands {
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Progress {
-    /// The errand was sent to another broker, and is resent after each failover.
+    /// The errand was sent to another broker and has no result yet. It is resent after each failover.
     Sent,
     Done(i32),
 }

@@ -33,7 +33,7 @@ pub enum Change {
     Epoch(Option<ConsumerGroupMetadataValue>),
     /// A legacy record in which Kafka 4.0 stored the group's topics. The metadata hash in `Epoch` has replaced it.
     PartitionMetadata {
-        /// False for a tombstone. Raftsman only ever writes this record as a tombstone.
+        /// False if the record is a tombstone, which is the only form in which Raftsman writes it.
         is_there: bool,
     },
     /// A member, and what it subscribes to.

@@ -25,22 +25,22 @@ pub(crate) const LEAVE_GROUP_STATIC_MEMBER_EPOCH: i32 = -2;
 /// Partitions by topic id, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
-/// The stored state of a consumer group. Each field holds one record or a map of records by key, so the state does not
-/// depend on the order in which compaction leaves records.
+/// The stored state of a consumer group. The latest record of each key is kept in its own field or map entry, so the
+/// state does not depend on the order in which different keys are replayed after compaction.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ConsumerGroup {
     membership: Membership<ConsumerGroupMetadataValue, Member>,
     /// The topics that match each regular expression.
     pub(crate) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
-    /// Whether the group has a partition metadata record, which only Kafka 4.0 needs. The next epoch deletes the
-    /// record.
+    /// Whether the group has a legacy [`Change::PartitionMetadata`] record from Kafka 4.0. The record is deleted when
+    /// the group epoch is next written.
     pub(crate) has_partition_metadata: bool,
 }
 
 /// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
-    /// The member's subscription and client. The member exists only if this is set.
+    /// The member's subscription and client metadata. The member exists only if this field is set.
     pub(crate) subscription: Option<Arc<ConsumerGroupMemberMetadataValue>>,
     /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Partitions>>,
@@ -60,10 +60,10 @@ pub struct Current {
     pub revoking: Held,
 }
 
-/// Kafka's states of a member.
+/// A member's reconciliation state, as in Kafka's `MemberState`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// The member owns the target assignment of its epoch.
+    /// The member owns exactly its part of the target assignment for its member epoch.
     #[default]
     Stable,
     /// The member must revoke partitions.
@@ -134,7 +134,7 @@ impl ConsumerGroup {
         self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVE_GROUP_STATIC_MEMBER_EPOCH) == self.size()
     }
 
-    /// Whether a single member gets all partitions.
+    /// Whether exactly one member has partitions in the target assignment.
     pub(crate) fn has_one_owner(&self) -> bool {
         self.totals().owners == 1
     }
@@ -183,7 +183,7 @@ impl Member {
         self.subscription.as_ref()?.instance_id.as_ref()
     }
 
-    /// The member's `client.rack`, or empty.
+    /// The member's `client.rack`, or an empty string if it has none.
     pub(crate) fn rack(&self) -> &str {
         self.subscription.as_ref().and_then(|subscription| subscription.rack_id.as_deref()).unwrap_or_default()
     }

@@ -16,7 +16,7 @@ pub struct Totals {
     pub with_rack: usize,
     /// The number of members whose target assignment is not empty.
     pub owners: usize,
-    /// The partitions that members have, or are revoking.
+    /// The partitions that members own or are still revoking.
     pub held: Tally<(Uuid, i32)>,
     /// The number of members in each epoch, counting only members that are stable or have left temporarily.
     pub settled: Tally<i32>,

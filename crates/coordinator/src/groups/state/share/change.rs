@@ -36,7 +36,7 @@ pub enum ShareChange {
     Target(Str, Option<Arc<Partitions>>),
     /// The assignment that a member was last sent.
     Current(Str, Option<Arc<Assigned>>),
-    /// The topics for which `__share_group_state` may have state.
+    /// The topics for which the group may have state in `__share_group_state`.
     Topics(Option<Arc<ShareGroupStatePartitionMetadataValue>>),
 }
 

@@ -15,7 +15,7 @@ use super::members::{EpochRecord, Membership, StoredMember};
 use super::tally::{Delta, Tally};
 use crate::groups::consumer_protocol::Partitions;
 
-/// The stored state of a share group. Each field is one record, or a map of them by their keys.
+/// The stored state of a share group: the latest value of each of the group's record keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareGroup {
     membership: Membership<ShareGroupMetadataValue, ShareMember>,
@@ -26,7 +26,7 @@ pub struct ShareGroup {
 /// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareMember {
-    /// The member's subscription and client. The member exists only if this is set.
+    /// The member's subscription and client metadata. The member exists only if this field is set.
     pub(crate) subscription: Option<Arc<ShareGroupMemberMetadataValue>>,
     /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Partitions>>,
@@ -89,12 +89,13 @@ impl ShareGroup {
         self.membership.totals().keys().cloned().collect()
     }
 
-    /// Whether anyone subscribes to one of these topics.
+    /// Whether any member subscribes to a topic in `names`.
     pub(crate) fn reads_any(&self, names: &[Arc<str>]) -> bool {
         names.iter().any(|name| self.membership.totals().count::<str>(name) > 0)
     }
 
-    /// The partitions for which leaders may have stored state for the group, by topic.
+    /// Returns the (id, name, partitions) of each topic for which partition leaders may have stored state for the
+    /// group.
     pub fn stored_topics(&self) -> impl Iterator<Item = (Uuid, &Str, &[i32])> {
         let topics = self.topics.iter().flat_map(|value| &value.initialized_topics);
         topics.map(|topic| (topic.topic_id, &topic.topic_name, topic.partitions.as_slice()))

@@ -28,7 +28,7 @@ const VALUE: i16 = 0;
 /// A record of a streams group, without the group's name. `None` is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
-    /// The group epoch, with the metadata hash, topology epoch and settings that it is based on.
+    /// The group epoch, with the metadata hash, topology epoch and assignment settings at the start of that epoch.
     Epoch(Option<StreamsGroupMetadataValue>),
     /// The application's topology.
     Topology(Option<Arc<StreamsGroupTopologyValue>>),
@@ -182,7 +182,8 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
     })
 }
 
-/// The stored code of a member state. Kafka numbers the states from 1 in streams groups, but from 0 in consumer groups.
+/// Encodes a member state. The codes start at 1 if `is_kafkas`, as in Kafka's streams groups. Otherwise they start at
+/// 0, as in earlier Raftsman releases and in consumer groups.
 fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     let first = i8::from(is_kafkas);
     match state {
@@ -193,8 +194,8 @@ fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
     }
 }
 
-/// Decodes a member state. Kafka's codes start at 1 and those of earlier Raftsman releases at 0, so the codes 1 and 2
-/// are ambiguous. They mean `Unrevoked` only if the member has tasks pending revocation.
+/// Decodes a member state. Kafka's codes start at 1, and the codes of earlier Raftsman releases start at 0, so 1 and 2
+/// are ambiguous. `revoking` resolves the ambiguity: the state is `Unrevoked` only if tasks are pending revocation.
 fn member_state(number: i8, revoking: &Held) -> MemberState {
     match number {
         0..=3 if !revoking.is_empty() => MemberState::Unrevoked,

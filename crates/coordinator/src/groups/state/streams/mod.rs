@@ -22,9 +22,9 @@ pub(crate) const OUTDATED: i32 = i32::MAX;
 pub enum Role {
     /// The member processes the task's input.
     Active,
-    /// The member keeps a copy of the task's state, to take over quickly.
+    /// The member maintains a replica of the task's state, for fast failover.
     Standby,
-    /// The member restores the task's state, to take over soon.
+    /// The member restores the task's state, because the active task is about to move to this member.
     Warmup,
 }
 
@@ -49,8 +49,7 @@ pub type Tasks = BTreeSet<Task>;
 /// Tasks, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Task, i32>;
 
-/// The stored state of a streams group. As in consumer groups, each field is one record, or a map of them by their
-/// keys.
+/// The stored state of a streams group: the latest value of each of the group's record keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsGroup {
     pub(crate) topology: Option<Arc<StreamsGroupTopologyValue>>,
@@ -60,7 +59,7 @@ pub struct StreamsGroup {
 /// The stored state of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
-    /// The member's client and process. The member exists only if this is set.
+    /// The member's client and process metadata. The member exists only if this field is set.
     pub(crate) metadata: Option<Arc<StreamsGroupMemberMetadataValue>>,
     /// The member's part of the target assignment.
     pub(crate) target: Option<Arc<Tasks>>,
@@ -80,7 +79,7 @@ pub struct Current {
     pub assigned: Held,
     /// Tasks that the member must revoke before it gets others.
     pub revoking: Held,
-    /// Whether the record encodes `state` in Kafka's numbering. In earlier Raftsman releases each code is lower by one.
+    /// Whether the record encodes `state` with Kafka's codes, which start at 1. Earlier Raftsman releases start at 0.
     pub has_kafkas_number: bool,
 }
 
@@ -178,7 +177,8 @@ impl Member {
         self.current.as_ref().map_or(0, |current| current.epoch)
     }
 
-    /// The process that the member is a thread of. Threads of a process share its state on disk.
+    /// The id of the Kafka Streams process in which the member runs as a thread. The threads of a process share their
+    /// state directory.
     pub(crate) fn process_id(&self) -> &str {
         self.metadata.as_ref().map_or("", |metadata| metadata.process_id.as_str())
     }
@@ -205,8 +205,8 @@ impl Member {
 }
 
 impl Current {
-    /// Whether the member has no task to revoke or to wait for. Earlier versions do not know the `OUTDATED` mark, and
-    /// may store a member with outdated tasks as stable.
+    /// Whether the member has no task to revoke or to wait for. An `OUTDATED` task must be revoked even if `state` is
+    /// `Stable`, which earlier releases may store because they do not know that mark.
     pub(crate) fn is_stable(&self) -> bool {
         self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
     }

@@ -16,12 +16,12 @@ pub struct Totals {
     /// The number of members in each epoch, counting only members that are stable or have left temporarily.
     pub settled: Tally<i32>,
     /// The number of members with an interactive query endpoint. `endpoint_digests` is the sum of their
-    /// [`endpoint_digest`] hashes, which shows when members must be sent new endpoint information.
+    /// [`endpoint_digest`] hashes. When the sum changes, members must be sent new endpoint information.
     pub endpoints: usize,
     pub endpoint_digests: usize,
-    /// The active tasks that members have, or are revoking.
+    /// The active tasks that members own or are still revoking.
     active: Tally<(Str, i32)>,
-    /// The tasks of all roles that members have or are revoking, each with its process.
+    /// The (subtopology, partition, process id) of each task, in any role, that a member owns or is still revoking.
     in_process: Tally<(Str, i32, Str)>,
 }
 

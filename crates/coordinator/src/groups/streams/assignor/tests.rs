@@ -77,7 +77,7 @@ fn tasks_are_shared_and_stay_where_they_are() {
         ("1: 1: 2: 2:", "a=2!", 0, "a0  a1 "),
         // A member joins: only the other members' excess tasks move.
         ("1:a0,a1 2:a2,a3 3:", "a=4", 0, "a0,a1 a2 a3"),
-        // A member has left.
+        // A member has left, so its task a3 goes to the member with the fewest tasks.
         ("1:a0,a1 2:a2", "a=4", 0, "a0,a1 a2,a3"),
         ("1:a0,a1,a2,a3", "a=2", 0, "a0,a1"),
         // More members than tasks.
@@ -86,7 +86,7 @@ fn tasks_are_shared_and_stay_where_they_are() {
         ("1:a0 2:a1s 3:", "a=2!", 0, "a0 a1 "),
         // A task moves to another thread of the same process.
         ("1:a0,a1 1: 2:", "a=2!", 0, "a0 a1 "),
-        // Standbys go to other processes, and stay there.
+        // Standbys go to a different process than their active task, and do not move without need.
         ("1: 2:", "a=2!", 1, "a0,a1s a1,a0s"),
         ("1: 2:", "a=2", 1, "a0 a1"),
         ("1:a0 2:a1 3:a0s,a1s", "a=2!", 1, "a0,a1s a1 a0s"),
@@ -96,7 +96,7 @@ fn tasks_are_shared_and_stay_where_they_are() {
         // A restarted instance gets back the tasks whose state it has, and the other members keep the rest.
         ("1:a0,a1,a2,a3 2:a0=5,a1=5", "a=4!", 0, "a2,a3 a0,a1"),
         ("1:a0,a1,a2,a3 2:a0=5", "a=4!", 0, "a1,a2 a0,a3"),
-        // The newest state on disk wins, but a standby takes precedence.
+        // The task goes to the member with the newest state on disk, unless another member has a standby.
         ("1: 2:a0=5 3:a0=7", "a=1!", 0, "  a0"),
         ("1:a0s 2:a0=5 3:", "a=1!", 0, "a0  "),
         ("1:a0 2: 3:a0=7", "a=1!", 1, "a0  a0s"),
@@ -133,7 +133,7 @@ fn warming_up_ends_in_equal_shares() {
     {
         let plan = format!("a={tasks}! b=3");
         let mut given = assigned("0+:", &plan, standbys) + &" ".repeat(count - 1);
-        // One warm-up task catches up in each round. Most processes have two threads.
+        // In each round, one warm-up task catches up by reporting offset 9. Most processes have two threads.
         for _ in 0..=tasks {
             if let Some(task) = given.split([' ', ',']).find_map(|task| task.strip_suffix('w')) {
                 given = given.replacen(&format!("{task}w"), &format!("{task}w,{task}=9"), 1);
@@ -185,7 +185,7 @@ fn copies_are_kept_in_other_zones() {
         (0..given.len()).filter(has_copy).collect()
     };
     assert_eq!(with_copies(&assign(&first, &plan, &spread, 0)), [3]);
-    // Standbys that were assigned without regard to zones move.
+    // Standbys that were assigned without rack awareness move to another zone once it is enabled.
     let given = assign(&first, &plan, &Standbys { count: 1, spread_over: Vec::new() }, 0);
     assert_eq!(with_copies(&given), [2, 3]);
     let second: Vec<Candidate<'_>> = (0..4).map(|index| member(index, Some(&given[index]))).collect();
