@@ -25,15 +25,12 @@ const NEVER: i64 = i64::MAX;
 /// Reads the records whose `delivery.delay.ms` has passed, for one fetch request. Remembers when the next delayed batch
 /// becomes due.
 pub(super) struct DueReader {
-    /// Whether records are returned before they are due. Cluster links and the console ask for this, because they copy
-    /// or inspect the log.
-    ignores_delay: bool,
     next_due_ms: AtomicI64,
 }
 
 impl DueReader {
-    pub fn new(ignores_delay: bool) -> DueReader {
-        DueReader { ignores_delay, next_due_ms: AtomicI64::new(NEVER) }
+    pub fn new() -> DueReader {
+        DueReader { next_due_ms: AtomicI64::new(NEVER) }
     }
 
     /// Reads the batches that are due. Sets `is_pending` in the result if it stops at a batch that is not due yet.
@@ -41,10 +38,11 @@ impl DueReader {
         &self,
         ctx: &Context,
         at: TopicIdPartition,
+        delay_ms: Option<i64>,
         read: FetchRead,
         transfer: Transfer,
     ) -> Result<Fetched, FetchError> {
-        match self.delay_ms(ctx, at) {
+        match delay_ms {
             None => ctx.state.replicas.await_transfer(at, read, transfer).await,
             Some(delay_ms) => Box::pin(self.fetch_delayed(ctx, at, read, delay_ms)).await,
         }
@@ -60,11 +58,6 @@ impl DueReader {
         }
         let sleep_ms = due_ms.saturating_sub(ctx.state.replicas.wall_time().0).clamp(1, MAX_SLEEP_MS);
         deadline.min(Instant::now() + Duration::from_millis(sleep_ms.unsigned_abs()))
-    }
-
-    fn delay_ms(&self, ctx: &Context, at: TopicIdPartition) -> Option<i64> {
-        let image = ctx.state.metadata.load();
-        image.delivery_delay_ms(image.topic(at.topic_id)?).filter(|_| !self.ignores_delay)
     }
 
     async fn fetch_delayed(

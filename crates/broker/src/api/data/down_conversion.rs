@@ -61,8 +61,10 @@ pub(crate) async fn convert(
             at_least_one: true,
             isolation: params.isolation,
         };
-        let next =
-            DueReader::new(false).fetch(ctx, at, read, Transfer::Copy).await.map_err(|error| error.error_code())?;
+        let image = ctx.state.metadata.load();
+        let delay_ms = image.topic(at.topic_id).and_then(|topic| image.delivery_delay_ms(topic));
+        let next = DueReader::new().fetch(ctx, at, delay_ms, read, Transfer::Copy).await;
+        let next = next.map_err(|error| error.error_code())?;
         fetched.chunks = next.chunks;
         fetched.next_offset = next.next_offset;
     }

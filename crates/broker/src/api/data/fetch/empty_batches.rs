@@ -6,8 +6,8 @@ use bytes::Bytes;
 use raftsman_log::Transfer;
 use raftsman_records::{BatchHeader, Chunks};
 use raftsman_replica::{FetchError, FetchRead, Fetched};
-use raftsman_types::TopicIdPartition;
 
+use super::resolver::ResolvedPartition;
 use crate::api::Context;
 use crate::api::data::delays::{DueReader, find_batch};
 
@@ -19,13 +19,13 @@ const MAX_READS: usize = 256;
 pub(super) async fn fetch_records(
     ctx: &Context,
     delays: &DueReader,
-    at: TopicIdPartition,
+    partition: ResolvedPartition,
     mut read: FetchRead,
     transfer: Transfer,
 ) -> Result<Fetched, FetchError> {
     let mut reads = 0;
     loop {
-        let mut fetched = delays.fetch(ctx, at, read, transfer).await?;
+        let mut fetched = delays.fetch(ctx, partition.at, partition.delay_ms, read, transfer).await?;
         reads += 1;
         let last_empty = remove_empty(&mut fetched.chunks);
         let Some(last_empty) = last_empty.filter(|_| fetched.is_empty()) else { return Ok(fetched) };

@@ -4,6 +4,7 @@
 mod empty_batches;
 mod nearest;
 mod reading;
+mod resolver;
 mod response;
 
 use std::time::Duration;

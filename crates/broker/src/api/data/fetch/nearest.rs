@@ -20,9 +20,3 @@ pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset,
     // Spreads a topic's partitions over several followers in the rack.
     near.get(at.partition as usize % near.len().max(1)).copied()
 }
-
-/// Whether the metadata shows this broker's replica as in sync.
-pub(super) fn is_in_sync(ctx: &Context, at: TopicIdPartition) -> bool {
-    let image = ctx.state.metadata.load();
-    image.partition(at).is_some_and(|partition| partition.isr.contains(&ctx.state.config.node_id))
-}

@@ -9,13 +9,13 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
 use tokio::time::Instant;
 
 use super::empty_batches::{append_records, fetch_records};
-use super::nearest::{is_in_sync, nearest};
+use super::nearest::nearest;
+use super::resolver::{ResolvedPartition, Resolver};
 use crate::api::Context;
-use crate::api::authorize::{Operation, Resource};
 use crate::api::data::delays::DueReader;
 use crate::api::data::down_conversion;
 use crate::api::fetch_memory::await_memory;
-use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
+use crate::api::fetch_sessions::{PartitionNumber, Session};
 use crate::reserved_read::read_reserved;
 
 /// From this version on a request has a size limit for the whole response. The first batch may exceed it (KIP-74).
@@ -114,7 +114,7 @@ pub(super) async fn read(
     let mut reader = Reader {
         ctx,
         params,
-        delays: DueReader::new(params.ignores_delay),
+        delays: DueReader::new(),
         watches: is_kept,
         memory,
         responses: PartitionReads::new(),
@@ -173,6 +173,7 @@ impl Reader<'_> {
         // Only the first pass may stop when the response is full. A later pass has to recheck every partition that is
         // already in `responses`.
         let may_stop = params.is_incremental && self.responses.is_empty();
+        let mut resolver = Resolver::new(ctx, params.ignores_delay);
         let mut unfinished = Vec::new();
         let mut is_full = false;
         let mut bytes_at_last_pause = self.pass.bytes;
@@ -183,14 +184,14 @@ impl Reader<'_> {
             }
             let Some(wanted) = session.partitions.get(number) else { continue };
             let partition = &wanted.partition;
-            let at = resolve(ctx, &wanted.topic, partition.partition);
-            if let Ok(at) = at
+            let resolved = resolver.resolve(&wanted.topic, partition.partition);
+            if let Ok(resolved) = resolved
                 && self.watches
             {
-                session.waiter.watch(&ctx.state.replicas, at, number);
+                session.waiter.watch(&ctx.state.replicas, resolved.at, number);
             }
             let earlier = self.responses.remove(&number);
-            let response = self.read_partition(at, partition, earlier).await;
+            let response = self.read_partition(resolved, partition, earlier).await;
             let pass = &mut self.pass;
             if !(self.watches && response.result.as_ref().is_ok_and(|it| is_at_end(partition, it, params.isolation))) {
                 unfinished.push(number);
@@ -217,23 +218,24 @@ impl Reader<'_> {
     /// caller adds their combined size to `pass.bytes`.
     async fn read_partition(
         &mut self,
-        at: Result<TopicIdPartition, ErrorCode>,
+        resolved: Result<ResolvedPartition, ErrorCode>,
         partition: &FetchPartition,
         earlier: Option<PartitionRead>,
     ) -> PartitionRead {
         let Reader { ctx, params, .. } = *self;
-        let nearest = at.ok().and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
-        let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at.ok());
+        let at = resolved.ok().map(|resolved| resolved.at);
+        let nearest = at.and_then(|at| nearest(ctx, at, partition.fetch_offset, params.rack));
+        let is_continued = nearest.is_none() && earlier.as_ref().is_some_and(|earlier| earlier.at == at);
         let was_full = is_continued && earlier.as_ref().is_some_and(|earlier| earlier.is_full);
         let earlier = earlier.and_then(|earlier| earlier.result.ok()).filter(|it| !it.is_empty());
         self.pass.bytes -= earlier.as_ref().map_or(0, Fetched::bytes);
         let mut earlier = earlier.filter(|_| is_continued);
-        let mut response = PartitionRead { at: at.ok(), result: Ok(Fetched::default()), nearest, is_full: was_full };
-        let at = match at {
-            Ok(at) => at,
+        let mut response = PartitionRead { at, result: Ok(Fetched::default()), nearest, is_full: was_full };
+        let resolved = match resolved {
+            Ok(resolved) => resolved,
             Err(error) => return PartitionRead { result: Err(error), ..response },
         };
-        response.result = self.read_more(at, partition, earlier.as_ref(), &mut response).await;
+        response.result = self.read_more(resolved, partition, earlier.as_ref(), &mut response).await;
         if response.result.as_ref().is_ok_and(|more| more.log_start_offset > partition.fetch_offset)
             && earlier.take().is_some()
         {
@@ -249,13 +251,13 @@ impl Reader<'_> {
     /// Reads the records that follow `earlier`, within the client's size limits and the memory budget for responses.
     async fn read_more(
         &mut self,
-        at: TopicIdPartition,
+        resolved: ResolvedPartition,
         partition: &FetchPartition,
         earlier: Option<&Fetched>,
         response: &mut PartitionRead,
     ) -> Result<Fetched, ErrorCode> {
         let Reader { ctx, params, .. } = *self;
-        down_conversion::check(ctx, at, params.version)?;
+        down_conversion::check(ctx, resolved.at, params.version)?;
         let kept = earlier.map_or(0, Fetched::bytes);
         let may_read = response.nearest.is_none() && !response.is_full;
         let space = params.max_bytes.saturating_sub(self.pass.bytes + kept);
@@ -276,10 +278,10 @@ impl Reader<'_> {
             max_bytes: allowed.min(wanted),
             at_least_one: needs_one && allowed > 0,
             isolation: params.isolation,
-            allows_follower: params.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
+            allows_follower: params.version >= FOLLOWERS_FROM && resolved.is_in_sync,
         };
         let fetched =
-            read_reserved(self.memory, read, |read| fetch_records(ctx, &self.delays, at, read, transfer)).await;
+            read_reserved(self.memory, read, |read| fetch_records(ctx, &self.delays, resolved, read, transfer)).await;
         let (mut fetched, fits) = fetched.map_err(|error| error_for_version(params.version, error.error_code()))?;
         #[cfg(test)]
         crate::share::BYTES_READ.set(crate::share::BYTES_READ.get() + fetched.bytes());
@@ -324,25 +326,6 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
 /// Whether the fetch offset has reached the end of the records visible at this isolation level, without divergence.
 fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation) -> bool {
     fetched.diverging.is_none() && partition.fetch_offset >= fetched.end_for(isolation)
-}
-
-/// Resolves a requested partition, and checks that the client is authorized to read it.
-fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPartition, ErrorCode> {
-    let image = ctx.state.metadata.load();
-    let (name, found): (&str, _) = match topic {
-        TopicKey::Id(id) => {
-            let found = image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?;
-            (&found.name, Some(found))
-        }
-        TopicKey::Name(name) => (name, image.topic_by_name(name)),
-    };
-    // Authorization comes first, so that an unauthorized client cannot learn whether the topic exists.
-    if !ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
-        return Err(ErrorCode::TopicAuthorizationFailed);
-    }
-    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    Ok(TopicIdPartition { topic_id: topic.id, partition })
 }
 
 /// Replaces errors that this version does not know with NOT_LEADER_OR_FOLLOWER, so that the client refreshes its
