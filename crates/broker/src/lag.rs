@@ -15,14 +15,14 @@ pub struct GroupLag {
     pub group: Str,
     pub topic: Str,
     pub partition: i32,
-    /// The offset that the group has committed: the next one that it reads.
+    /// The group's committed offset, which is the next offset that the group reads.
     pub committed: Offset,
     /// The consumer lag, or `None` if the partition's leader did not respond.
     pub unread: Option<ConsumerLag>,
 }
 
-/// The lag of every group that this broker coordinates and the `metrics.lag.*` settings select. Each group has one
-/// coordinator, so no group is reported by two brokers.
+/// Returns the lag of the groups that this broker coordinates, filtered by the `metrics.lag.*` settings. Each group has
+/// one coordinator, so no group is reported by two brokers.
 pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     let image = state.metadata.load();
     let mut lags = Vec::new();
@@ -54,9 +54,9 @@ pub async fn of_groups(state: &BrokerState) -> Vec<GroupLag> {
     lags
 }
 
-/// Returns the indexes of `lags` in a fair order for looking up record timestamps, because time may run out before all
-/// are done. Each topic of each group gets one lookup before any gets a second. The order is shuffled, so that each
-/// request skips different partitions.
+/// Returns the indexes of `lags` in the order in which to look up record timestamps. The lookups may time out before
+/// all are done, so the order is fair: each (group, topic) pair gets one lookup before any pair gets a second. Within
+/// that rule the order is random, so that a timeout does not always skip the same partitions.
 fn lookup_order(lags: &[GroupLag]) -> Vec<usize> {
     let mut order = Vec::from_iter((0..lags.len()).map(|index| (0, index)));
     order.shuffle(&mut rand::rng());

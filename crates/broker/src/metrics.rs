@@ -39,7 +39,7 @@ impl RequestMetrics {
         }
     }
 
-    /// The APIs that were used, with the time that their requests took.
+    /// Returns the request latency histogram of each API that has been used.
     pub fn times(&self) -> impl Iterator<Item = (ApiKey, &Histogram)> {
         let all = ApiKey::ALL.iter().copied().zip(self.apis.iter().map(|api| &api.times));
         all.filter(|(_, times)| times.counts().iter().any(|count| *count > 0))

@@ -4,9 +4,9 @@ use raftsman_net::Reservation;
 use raftsman_replica::{FetchError, FetchRead, Fetched};
 
 /// Reads records with `fetch` and charges them to `memory`, which must have reserved `read.max_bytes`. If the first
-/// batch is larger than that, its size is reserved before it is read.
+/// batch exceeds `read.max_bytes`, more memory is reserved before the batch is read.
 ///
-/// Also returns whether the budget has space for the records. If not, the caller must drop them.
+/// Also returns whether the records fit into the response memory budget. If they do not, the caller must drop them.
 pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>>>(
     memory: &mut Reservation,
     read: FetchRead,
@@ -17,8 +17,8 @@ pub(crate) async fn read_reserved<F: Future<Output = Result<Fetched, FetchError>
     let has_more =
         fetched.diverging.is_none() && !fetched.is_pending && fetched.next_offset < fetched.end_for(read.isolation);
     if read.at_least_one && fetched.is_empty() && has_more {
-        // The size of a batch from object storage is unknown. No memory is reserved for such a batch, because it is
-        // already in the cache.
+        // `oversized_bytes` is `None` for a batch from object storage. Such a batch needs no reservation before the
+        // read, because it is already in the remote read cache.
         if !memory.reserve_batch(fetched.oversized_bytes.unwrap_or(0)) {
             return Ok((fetched, false));
         }

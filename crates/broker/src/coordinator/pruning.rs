@@ -1,9 +1,9 @@
 //! Deletes obsolete records from `__share_group_state` if the topic is not compacted, as after a takeover from Kafka.
 //!
-//! Compaction cannot be used, because Kafka writes incremental update records, of which compaction would keep only the
-//! last. Instead, one round writes a new snapshot of every share-partition, and the next round deletes the records
-//! before those snapshots. The pause between rounds lets the snapshots reach the disks, whatever the topic's
-//! durability.
+//! Compaction cannot be used, because Kafka writes incremental update records, and compaction would keep only the last
+//! update. Instead, one pruning round writes a new snapshot of every share-partition, and the next round deletes the
+//! records before those snapshots. The pause between rounds lets the snapshots reach the disks, regardless of the
+//! topic's durability setting.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,14 +18,14 @@ use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use super::{RequestContext, SHARE_STATE_TOPIC};
 
-/// The interval between pruning rounds, in which the rewritten states reach the disks before old records are deleted.
+/// The pause between pruning rounds. It lets a round's snapshots reach the disks before older records are deleted.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of share-partition states that are rewritten concurrently.
 const MAX_WRITES: usize = 256;
 
 type Driver = Arc<ShardDriver<ShareState>>;
 
-/// Shards, each with the offset below which its records are obsolete.
+/// Coordinator shards to prune, each with the offset below which its log records are obsolete.
 pub(super) type Obsolete = Vec<(Driver, Offset)>;
 
 pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
@@ -68,7 +68,8 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
 /// Writes a new snapshot of every share-partition if most of the log is obsolete. Returns the offset below which
 /// records may be deleted, because every share-partition has a committed snapshot at or above that offset.
 async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Option<Offset>, ErrorCode> {
-    // Read the log end before listing the keys, so that any state created after the listing lies above that end.
+    // Read the log end offset before listing the keys. A share-partition that the listing misses then has all its
+    // records at or above that offset, so pruning keeps them.
     let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };
     let records = usize::try_from(log.log_end_offset - log.log_start_offset).unwrap_or(0);
     let keys: Option<Vec<Key>> = driver.inspect(|_, state| {
@@ -81,8 +82,8 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
         runtime.ask(driver, &RequestContext::this_broker(), &request, Some(timeout)).await?.map(drop)
     });
     writes.buffer_unordered(MAX_WRITES).try_collect::<()>().await?;
-    // Wait for the commit explicitly. If there were no states to rewrite, nothing above has waited for the last
-    // tombstones to be committed.
+    // Wait until the log is committed up to `log_end_offset`. The snapshot writes above imply this, but if no
+    // share-partition is left, nothing was written and the last tombstones may still be uncommitted.
     let committed = runtime.log.committed(driver.at, driver.leader_epoch, log.log_end_offset - 1, timeout);
     committed.await.map_err(|error| error.error_code())?;
     Ok(Some(log.log_end_offset))

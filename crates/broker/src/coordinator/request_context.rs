@@ -6,7 +6,7 @@ pub struct RequestContext {
     pub version: i16,
     /// The client ID from the request header, or empty.
     pub client_id: Str,
-    /// The client's address as Kafka writes it, `/127.0.0.1`.
+    /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
 }
 

@@ -21,7 +21,7 @@ use super::shell::Shell;
 use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, moves};
 
-/// How many partitions are loaded at a time.
+/// The maximum number of coordinator partitions that are loaded from their logs concurrently.
 const MAX_CONCURRENT_LOADS: usize = 2;
 /// How long a request waits if the coordinator's internal topic does not exist yet, or its partition has no leader.
 const CREATION_WAIT: Duration = Duration::from_secs(2);
@@ -29,24 +29,25 @@ const CREATION_WAIT: Duration = Duration::from_secs(2);
 /// broker does.
 const ELECTION_WAIT: Duration = Duration::from_millis(50);
 
-/// The error for requests whose driver was dropped without responding, which only happens at shutdown.
+/// The error for a request whose [`ShardDriver`] was dropped without responding. This happens only at shutdown.
 pub(super) const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
-/// The error for requests that timed out. Their writes may still be committed, and they are safe to retry.
+/// The error for a request that timed out. The request's writes may still be committed. A retry is safe.
 pub(super) const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
-/// A function that performs a coordinator's call to another service, such as writing transaction markers. Failures are
-/// part of the result. The epoch is the leader epoch of the calling shard's partition.
+/// A function that performs a coordinator's call to another service, such as writing transaction markers. It reports
+/// failures in the `CallResult`. The `LeaderEpoch` is that of the partition whose shard makes the call.
 pub(super) type CallSender<M> =
     dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
-/// All shards of one coordinator state machine on this broker, and the resources that they share.
+/// All shards of one coordinator (group, transaction or share) on this broker, and their shared resources. A shard is
+/// the state machine for one partition of the coordinator's internal topic.
 pub(super) struct Runtime<M: Machine> {
     pub config: Arc<M::Config>,
     pub log: Arc<dyn CoordinatorLog>,
     pub shell: Shell<M>,
     pub timer: Timer,
     pub stopped: Notify,
-    /// Wakes requests that wait for a shard, after a load or a leader change.
+    /// Wakes the requests that wait for a shard when a shard finishes loading or a partition's leader changes.
     pub shards_changed: Notify,
     pub loads: Semaphore,
     pub metrics: CoordinatorMetrics,
@@ -70,7 +71,7 @@ pub(super) struct RuntimeConfig {
 }
 
 impl<M: Machine> Runtime<M> {
-    /// A runtime without shards; [`Runtime::publish`] tells it which partitions this broker leads.
+    /// Creates a runtime without shards. [`Runtime::publish`] tells it which partitions this broker leads.
     pub fn new(
         shell: Shell<M>,
         log: Arc<dyn CoordinatorLog>,
@@ -111,8 +112,8 @@ impl<M: Machine> Runtime<M> {
             self.shards_changed.notify_waiters();
             moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
-        // ACL changes matter too, because ACLs decide which topics a member's pattern matches and which topics may be
-        // created for the member.
+        // An ACL change is also reported as a topic change. ACLs decide which topics a member's subscription pattern
+        // matches, and which topics may be created for the member.
         if changes_topics(delta) || before.acls != image.acls || before.features != image.features {
             for driver in self.drivers() {
                 driver.on_topics_changed(image);
@@ -126,7 +127,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// The shard of this group or transactional id, if this broker leads the shard's partition.
+    /// Returns the shard driver for `name`, a group ID or transactional ID, if this broker leads the shard's partition.
     pub fn driver_of(&self, name: &str) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
         let image = self.image();
         let topic = image.topic_by_name(M::TOPIC).ok_or(ErrorCode::NotCoordinator)?;
@@ -138,8 +139,9 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
-    /// Waits a limited time if the shard for `name` is about to become active on this broker. Waiting is better than
-    /// returning an error, because clients back off for longer than the wait, and some clients do not retry.
+    /// Waits a limited time if the shard for `name` is about to become active on this broker. Returning an error
+    /// instead would be slower, because a client's retry backoff is longer than this wait. Some clients do not retry at
+    /// all.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
@@ -156,8 +158,8 @@ impl<M: Machine> Runtime<M> {
             .await;
     }
 
-    /// Waits until `max_wait` returns `None`, or the duration that it returns has elapsed since this call. `max_wait`
-    /// is evaluated again whenever shards change.
+    /// Waits until `max_wait` returns `None`, or until the timeout that `max_wait` returns has elapsed. The timeout
+    /// counts from the start of this call. `max_wait` is called again on each `shards_changed` notification.
     async fn wait_while(&self, max_wait: impl Fn() -> Option<Duration>) {
         if max_wait().is_none() {
             return;
@@ -177,7 +179,7 @@ impl<M: Machine> Runtime<M> {
         *self.limits.read()
     }
 
-    /// Logs a line, or counts it for a summary if there are many like it.
+    /// Logs `line`. If many similar lines were logged recently, only counts the line for a later summary.
     pub fn report(&self, line: Line) {
         let mut incidents = self.incidents.lock();
         incidents.admit(self.clock.monotonic(), line).iter().for_each(Line::log);
@@ -191,8 +193,9 @@ impl<M: Machine> Runtime<M> {
         incidents.next_deadline()
     }
 
-    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. A leader that may
-    /// have been replaced first confirms its leadership, so that it does not respond from stale state.
+    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. If this broker may
+    /// have lost the partition's leadership unnoticed, it first asks the followers to confirm its leadership. This
+    /// prevents a response from stale state.
     pub async fn ask(
         &self,
         driver: &Arc<ShardDriver<M>>,
@@ -273,7 +276,8 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().values().cloned().collect()
     }
 
-    /// Loads or retires the shard of a partition that has changed.
+    /// Updates the shard of a changed partition: retires the shard of an old leader epoch, and starts loading a new
+    /// shard if this broker is the leader.
     fn follow(self: &Arc<Self>, changed: &PartitionDelta) {
         let leads = changed.after.as_ref().filter(|after| after.leader == Some(self.broker_id));
         let epoch = leads.map(|after| after.leader_epoch);
@@ -292,14 +296,15 @@ impl<M: Machine> Runtime<M> {
     }
 }
 
-/// The coordinator of `name`: the leader of the partition that the name hashes to.
+/// Returns the coordinator for `name`, such as a group ID: the leader of the `M::TOPIC` partition that `name` hashes
+/// to.
 pub(crate) fn leader_of<M: Machine>(image: &MetadataImage, name: &str) -> Option<BrokerId> {
     let topic = image.topic_by_name(M::TOPIC)?;
     topic.partition(partition_for(name, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))?.leader
 }
 
-/// Whether the delta creates, deletes or expands topics, may change the racks of replicas, or changes group or broker
-/// configs.
+/// Whether shards must get `Event::TopicsChanged` for this delta. That is the case if the delta changes topics, replica
+/// assignments, brokers (and so perhaps racks), or group or broker configs.
 fn changes_topics(delta: &MetadataDelta) -> bool {
     let counts = |kind| matches!(kind, ConfigResourceType::Group | ConfigResourceType::Broker);
     let has_other_replicas = |changed: &PartitionDelta| {

@@ -96,16 +96,16 @@ impl CoordinatorService {
         self.runtime.publish(delta, image);
     }
 
-    /// Handles a group request. A leader that may have been replaced first confirms its leadership, so that it does not
-    /// respond with stale offsets or members.
+    /// Handles a group request. If this broker may have lost the group's partition unnoticed, it first asks the
+    /// followers to confirm its leadership. This prevents a response with stale offsets or members.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
         self.response_or_rejection(request_context, request, self.put(request_context, request, None)).await
     }
 
-    /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
-    /// request's group belongs to the transaction.
+    /// Starts a [`Verification`] for a transactional offset commit. Call this before asking the transaction coordinator
+    /// whether the group's `__consumer_offsets` partition belongs to the transaction.
     ///
     /// # Errors
     /// The error with which to reject the request.
@@ -128,7 +128,7 @@ impl CoordinatorService {
     }
 
     /// Waits a limited time if this broker is about to become the active coordinator of the request's group. A classic
-    /// heartbeat does not wait, because it succeeds while its group is being loaded.
+    /// Heartbeat request does not wait, because it succeeds even while the group is being loaded.
     pub async fn wait_until_loaded(&self, request: &Request) {
         let waits = !matches!(request, Request::Heartbeat(_)) && request.check(&self.runtime.config).is_ok();
         if let Some(group_id) = request.group_id().filter(|_| waits) {
@@ -172,7 +172,8 @@ impl CoordinatorService {
         }
     }
 
-    /// All groups that this broker coordinates, and the error if some of them are not loaded yet.
+    /// Lists the groups that this broker coordinates. Also returns an error code, which is NONE unless a shard could
+    /// not list its groups, for example because it is still loading.
     pub async fn list_groups(&self, request_context: &RequestContext) -> (Vec<ListedGroup>, ErrorCode) {
         self.runtime.wait_for_all_shards().await;
         let mut groups = Vec::new();
@@ -184,7 +185,7 @@ impl CoordinatorService {
             };
             match response {
                 Ok(Reply::ListGroups(Ok(listed))) => groups.extend(listed),
-                // The partition has moved, so its new coordinator lists its groups.
+                // The partition has moved to another broker, which now lists the partition's groups.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(rejection) | Ok(Reply::ListGroups(Err(rejection))) => error = rejection,
                 Ok(_) => error = ErrorCode::UnknownServerError,
@@ -206,7 +207,7 @@ impl CoordinatorService {
         self.runtime.end_transaction(at, marker)
     }
 
-    /// The lock for creating the offsets topic. The value is when a failed creation was last logged.
+    /// The lock for creating `__consumer_offsets`. It holds the time at which a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
@@ -216,7 +217,7 @@ impl CoordinatorService {
         self.runtime.shutdown();
     }
 
-    /// The partition that holds the request's group, if this broker coordinates it.
+    /// The `__consumer_offsets` partition of the request's group, or `None` if this broker is not the coordinator.
     pub(super) fn partition_of(&self, request: &Request) -> Option<TopicIdPartition> {
         self.driver_of(request).ok().map(|driver| driver.at)
     }

@@ -21,7 +21,8 @@ use super::runtime::Runtime;
 use super::verification::{Verification, Verifications};
 use raftsman_replica::{AppendError, TransactionMarker};
 
-/// How long one wait for a commit lasts. Then the driver checks whether this broker still leads.
+/// The timeout of one wait for a write to be committed. The driver then waits again, if this broker is still the
+/// leader.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
 /// The backoff before waiting for a commit again, after a timeout or because there were too few in-sync replicas.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
@@ -42,11 +43,11 @@ struct Inner<M: Machine> {
     next_request: u64,
     waiting: HashMap<RequestId, oneshot::Sender<ShardReply<M>>>,
     verifications: Verifications,
-    /// The last write that is in the log and not known to be committed.
+    /// The newest write that is in the log but not yet known to be committed.
     uncommitted: Option<Uncommitted>,
     is_committing: bool,
-    /// Identifies the current load of the shard, so that commits and call results from before a reload are ignored.
-    /// Write IDs alone are ambiguous, because a reloaded shard numbers its writes from 1 again.
+    /// Incremented whenever the shard is dropped, so that commits and call results from before a reload are ignored.
+    /// Write IDs cannot identify those, because a reloaded shard numbers its writes from 1 again.
     incarnation: u64,
 }
 
@@ -88,8 +89,8 @@ impl<M: Machine> ShardDriver<M> {
         Arc::new(ShardDriver { at, leader_epoch, runtime, inner: Mutex::new(inner) })
     }
 
-    /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether this
-    /// partition belongs to the transaction.
+    /// Starts a [`Verification`] for a transactional offset commit. Call this before asking the transaction coordinator
+    /// whether this partition belongs to the transaction.
     pub fn begin_verification(&self, producer: ProducerId) -> Result<Verification, ErrorCode> {
         let mut inner = self.inner.lock();
         inner.check_active()?;
@@ -114,7 +115,7 @@ impl<M: Machine> ShardDriver<M> {
         verification: Option<&Verification>,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
-            // The coordinator's metadata may be stale: only the replica knows whether it may still serve.
+            // Ask the replica whether this broker is still the leader, because the coordinator's metadata may be stale.
             return Ok(Err(ErrorCode::NotCoordinator));
         }
         let mut inner = self.inner.lock();
@@ -179,7 +180,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Passes the result of a call to the shard. The result is dropped if the shard was reloaded since the call.
+    /// Passes the shard the result of its call to another service. The result is dropped if the shard has been reloaded
+    /// since it made the call.
     pub fn on_call_result(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
@@ -204,7 +206,7 @@ impl<M: Machine> ShardDriver<M> {
                 self.await_commit(&mut inner);
                 Ok(appended.last_offset)
             }
-            // The marker is late, or comes from a fenced coordinator. Nothing was written.
+            // The log rejected the marker because it is stale or comes from a fenced coordinator. Nothing was written.
             Err(error @ (AppendError::InvalidProducerEpoch(_) | AppendError::Invalid { .. })) => {
                 Err(error.error_code())
             }
@@ -223,7 +225,8 @@ impl<M: Machine> ShardDriver<M> {
         self.drop_shard(&mut self.inner.lock(), Phase::Retired, ErrorCode::NotCoordinator);
     }
 
-    /// Calls `look` with the shard's incarnation, and with its state if it is loaded.
+    /// Calls `look` with the shard's incarnation (its reload count) and its state. The state is `None` unless the shard
+    /// is active.
     pub fn inspect<T>(&self, look: impl FnOnce(u64, Option<&M::State>) -> T) -> T {
         let inner = self.inner.lock();
         match &inner.phase {
@@ -352,7 +355,8 @@ impl<M: Machine> ShardDriver<M> {
                 inner.respond(request, Err(error));
             }
         }
-        // Every request gets a response, even if the state machine no longer tracks it.
+        // Reject the remaining requests, which the state machine no longer tracks, so that every request gets a
+        // response.
         for (_, waiting) in inner.waiting.drain() {
             let _ = waiting.send(Err(error));
         }
@@ -377,8 +381,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Takes the newest uncommitted write, so that the caller can wait for its commit. If there is none, the caller
-    /// must stop, and the next write starts a new task.
+    /// Takes the newest uncommitted write, so that the commit task can wait for it. On `None`, the commit task must
+    /// end. The next write then starts a new task.
     pub fn next_uncommitted(&self) -> Option<Uncommitted> {
         let mut inner = self.inner.lock();
         let next = inner.uncommitted.take();
@@ -395,7 +399,8 @@ impl<M: Machine> ShardDriver<M> {
         match outcome {
             Ok(()) => self.committed(newest),
             Err(AppendError::TimedOut | AppendError::NotEnoughReplicasAfterAppend) => {
-                // The write is in this leader's log and may still be committed. Requests have their own timeouts.
+                // Keep waiting, because the write is in this leader's log and may still be committed. The requests that
+                // depend on the write have their own timeouts.
                 self.requeue_uncommitted(newest);
                 return Some(COMMIT_RETRY);
             }
@@ -467,7 +472,7 @@ impl<M: Machine> Inner<M> {
     }
 }
 
-/// The topics that were deleted while this shard was not loaded.
+/// Returns those of `topics` that were deleted, or recreated with another ID, while the shard was not loaded.
 fn gone_topics(topics: BTreeSet<(Str, Uuid)>, image: &MetadataImage) -> Vec<DeletedTopic> {
     let is_gone = |(name, id): &(Str, Uuid)| match image.topic_by_name(name) {
         Some(topic) => !id.is_zero() && topic.id != TopicId(*id),

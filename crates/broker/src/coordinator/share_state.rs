@@ -19,7 +19,7 @@ use crate::peers::{Peers, ask_share_state};
 
 /// The backoff before a request to a share coordinator is retried. A metadata update ends the backoff early.
 const RETRY_BACKOFF: Duration = Duration::from_millis(20);
-/// How many partitions of a group are initialized at a time.
+/// The maximum number of a group's share-partitions that are initialized concurrently.
 const MAX_INITIALIZING: usize = 256;
 
 /// This broker's share coordinator. It also routes requests to other brokers' share coordinators. Cheap to clone.
@@ -48,12 +48,13 @@ impl ShareStateService {
         ShareStateService { runtime, own_id: config.node_id, peers, creation: Arc::default() }
     }
 
-    /// Applies a metadata delta. Publish to the replica manager and to [`Peers`] first.
+    /// Applies a metadata delta. Publish the new metadata to the replica manager and to [`Peers`] first.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.runtime.publish(delta, image);
     }
 
-    /// Handles a request if this broker is the share coordinator for its key.
+    /// Handles a request locally. Fails with NOT_COORDINATOR if this broker is not the share coordinator for the
+    /// request's share-partition.
     pub async fn ask_here(&self, request_context: &RequestContext, request: &Request) -> Reply {
         let name = request.key.name();
         self.runtime.wait_for_shard(&name).await;
@@ -61,8 +62,8 @@ impl ShareStateService {
         self.runtime.ask(&driver, request_context, request, Some(self.runtime.response_timeout())).await?
     }
 
-    /// Sends a request to the share coordinator for its key, on any broker. Retries for up to `max_wait` while the
-    /// coordinator is moving or loading.
+    /// Sends a request to its share-partition's coordinator, which may be this or another broker. Retries for up to
+    /// `max_wait` while the coordinator is moving or loading.
     pub async fn ask(&self, request: &Request, max_wait: Duration) -> Reply {
         let asked_at = Instant::now();
         loop {
@@ -81,14 +82,15 @@ impl ShareStateService {
         }
     }
 
-    /// Stores a start offset of 0 for a group's new partitions. Returns the partitions that now have a start offset;
-    /// the group retries the others.
+    /// Stores a start offset of 0 for a share group's new partitions. Returns the partitions that now have a start
+    /// offset. The group coordinator retries the other partitions.
     pub(super) async fn initialize(self, asked: NewSharePartitions) -> NewSharePartitions {
         let this = &self;
         let group = &asked.group_id;
         let each = stream::iter(asked.partitions).map(|(topic, partition)| async move {
             match this.start_at_first_offset(Key { topic, partition, group: group.clone() }).await {
-                // A fenced epoch means that a leader or an administrator wrote the state first.
+                // A fencing error counts as success: the partition leader or an administrator has already written the
+                // state.
                 Ok(()) | Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => Some((topic, partition)),
                 Err(error) => {
                     tracing::debug!(%group, %topic, partition, %error, "a share group's new partition is not initialized yet");
@@ -100,8 +102,8 @@ impl ShareStateService {
         NewSharePartitions { group_id: asked.group_id, partitions: done.into_iter().flatten().collect() }
     }
 
-    /// Stores a start offset of 0 with an ordinary state write, as the partition's first leader would. Unlike
-    /// `Action::Initialize`, such a write never moves a start offset back, so it may be repeated or arrive late.
+    /// Stores a start offset of 0, unless the share-partition already has a start offset. Uses `Action::Write`, which
+    /// unlike `Action::Initialize` never moves a start offset back. The write may therefore be repeated or arrive late.
     async fn start_at_first_offset(&self, key: Key) -> Result<(), ErrorCode> {
         let read = Request { key, action: Action::Read { leader_epoch: 0 } };
         let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;
@@ -113,7 +115,7 @@ impl ShareStateService {
         Ok(())
     }
 
-    /// The lock for creating `__share_group_state`. The value is when a failed creation was last logged.
+    /// The lock for creating `__share_group_state`. It holds the time at which a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
@@ -124,7 +126,7 @@ impl ShareStateService {
     }
 }
 
-/// Whether the coordinator is unavailable for now, so that a retry may succeed.
+/// Whether `error` means that the share coordinator is temporarily unavailable, so that a retry may succeed.
 pub fn is_temporary(error: ErrorCode) -> bool {
     matches!(
         error,

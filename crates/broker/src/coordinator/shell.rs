@@ -13,9 +13,9 @@ use super::shard_driver::ShardDriver;
 
 /// Runs the background work of shards: as tasks, or step by step in a simulation.
 pub(super) enum Shell<M: Machine> {
-    /// Production: loads, waits for commits and calls to other services run as tasks on this Tokio runtime.
+    /// Production mode. Log loading, commit waits and calls to other services run as tasks on this Tokio runtime.
     Running(Handle, Arc<CallSender<M>>),
-    /// Work is queued until a simulation runs it through [`stepped`](super::stepped).
+    /// Simulation mode. Work is queued until the simulation runs it through [`stepped`](super::stepped).
     Stepped(Box<Mutex<PendingWork<M>>>),
 }
 
@@ -61,8 +61,8 @@ impl<M: Machine> Shell<M> {
         }
     }
 
-    /// Starts a shard's call to another service. The result is delivered only if the shard still has this
-    /// `incarnation`, that is, if it has not been reloaded.
+    /// Starts a shard's call to another service. The result is dropped if the shard is reloaded meanwhile, which
+    /// changes its `incarnation`.
     pub fn call(&self, driver: Arc<ShardDriver<M>>, incarnation: u64, call: M::Call) {
         match self {
             Shell::Running(tokio, dial) => {

@@ -1,6 +1,7 @@
 //! Coordinators without tasks, clocks or random numbers of their own, for simulations.
 //!
-//! Only the shell differs from production. A simulation calls these methods in any order, instead of running tasks:
+//! Only the `Shell`, which runs the background work, differs from production. Instead of running tasks, a simulation
+//! calls these methods in any order:
 //!
 //! | call | instead of the task that |
 //! |---|---|
@@ -52,7 +53,7 @@ struct Load<M: Machine> {
 }
 
 enum LoadStage {
-    /// The load has not started. The value is the earliest time for a retry.
+    /// The load has not started. After a failed attempt, holds the earliest time for the retry.
     Waits(Option<MonotonicTime>),
     Commits(LoadRange, CommitWait),
     Reads(LoadRange),
@@ -96,7 +97,8 @@ pub struct PendingRequest<M: Machine> {
 }
 
 impl SteppedGroups {
-    /// The leadership confirmation that a request must wait for, if any, as in [`CoordinatorService::ask`].
+    /// Returns the followers' pending confirmation that this broker still leads the group's partition, or `None` if no
+    /// confirmation is needed. The request must wait for it, as in [`CoordinatorService::ask`].
     pub fn proof_of_leadership(
         &self,
         request: &groups::Request,
@@ -130,10 +132,11 @@ impl SteppedGroups {
         self.track_request(request_context, request, groups::Request::rejection, response, timeout)
     }
 
-    /// Appends a transaction marker to a partition of `__consumer_offsets`. Returns a wait for the marker's commit.
+    /// Appends a transaction marker to a partition of `__consumer_offsets`. Returns a handle for polling whether the
+    /// marker is committed.
     ///
     /// # Errors
-    /// As [`CoordinatorService::end_transaction`].
+    /// The same errors as [`CoordinatorService::end_transaction`].
     pub fn end_transaction(
         &mut self,
         at: TopicIdPartition,
@@ -152,7 +155,8 @@ impl SteppedGroups {
 }
 
 impl SteppedTransactions {
-    /// The leadership confirmation that a request must wait for, if any.
+    /// Returns the followers' pending confirmation that this broker still leads the request's partition, or `None` if
+    /// no confirmation is needed. The request must wait for it.
     pub fn proof_of_leadership(
         &self,
         request: &transactions::Request,
@@ -179,7 +183,8 @@ impl SteppedTransactions {
 }
 
 impl SteppedShareStates {
-    /// The leadership confirmation that a request must wait for, if any.
+    /// Returns the followers' pending confirmation that this broker still leads the request's partition, or `None` if
+    /// no confirmation is needed. The request must wait for it.
     pub fn proof_of_leadership(
         &self,
         request: &share_state::Request,
@@ -205,7 +210,8 @@ impl SteppedShareStates {
 }
 
 impl<M: Machine> SteppedCoordinator<M> {
-    /// Creates a coordinator without shards. Requests that wait only for commits time out after `response_timeout`.
+    /// Creates a coordinator without shards. Requests time out after `response_timeout`, except JoinGroup and
+    /// SyncGroup.
     pub fn new(
         config: M::Config,
         response_timeout: Duration,
@@ -246,7 +252,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         }
     }
 
-    /// Takes the calls that shards have made.
+    /// Takes the shards' pending calls to other services, for the simulation to perform.
     pub fn take_calls(&mut self) -> Vec<PendingCall<M>> {
         std::mem::take(&mut self.calls)
     }
@@ -262,7 +268,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         !self.loads.is_empty()
     }
 
-    /// Continues every load as far as possible now.
+    /// Advances the loading of each shard until the load completes or has to wait.
     pub fn load(&mut self, replicas: &SteppedReplicas) {
         for load in &mut self.loads {
             load.advance(&self.runtime, replicas);
@@ -289,7 +295,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         self.collect();
     }
 
-    /// When [`tick`](SteppedCoordinator::tick) has something to do.
+    /// The earliest timer deadline of all shards, at which [`tick`](SteppedCoordinator::tick) should be called.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         self.runtime.drivers().iter().filter_map(|driver| driver.next_deadline()).min()
     }
@@ -305,7 +311,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         }
     }
 
-    /// Takes the background work that the shell has queued.
+    /// Moves the loads, commit waits and calls that the [`Shell`] has queued into this coordinator's own lists.
     fn collect(&mut self) {
         let Shell::Stepped(work) = &self.runtime.shell else { return };
         let mut work = work.lock();

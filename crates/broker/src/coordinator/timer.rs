@@ -15,7 +15,7 @@ pub(super) struct Timer {
     earlier: Notify,
 }
 
-/// The longest the task sleeps, so that it notices when the runtime is dropped.
+/// The maximum sleep of the timer task, so that the task notices when the [`Runtime`] has been dropped.
 const IDLE: Duration = Duration::from_secs(60);
 
 impl Timer {
@@ -38,17 +38,18 @@ impl Timer {
     }
 }
 
-/// Ticks shards until the runtime is dropped.
+/// Runs the timer task, which fires the due timers of all shards until the [`Runtime`] is stopped or dropped.
 pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
     loop {
         let Some(live) = runtime.upgrade() else { return };
         let timer = &live.timer;
-        // Storing 0 suppresses notifications for the deadlines that the ticks below set, since the task is awake.
+        // This task is awake, so the deadlines that the ticks below set need not notify it. No deadline is earlier than
+        // 0, so storing 0 suppresses those notifications.
         timer.wakes_at_ms.store(0, Ordering::Release);
         let now = live.now().monotonic;
         let drivers = live.drivers();
         drivers.iter().for_each(|driver| driver.tick(now));
-        // From here on, an earlier deadline wakes the task. Deadlines set during the ticks are read below.
+        // Enable notifications again. The loop below collects the deadlines that were set during the ticks.
         timer.wakes_at_ms.store(u64::MAX, Ordering::Release);
         for driver in drivers {
             timer.lower_to(driver.next_deadline());

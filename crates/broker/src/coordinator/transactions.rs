@@ -24,8 +24,8 @@ use crate::peers::{Batches, Marker, Peers};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long Produce and TxnOffsetCommit wait while the transaction coordinator moves to another broker.
 const COORDINATOR_MOVE_WAIT: Duration = Duration::from_secs(3);
-/// How long Produce and TxnOffsetCommit wait for the producer's previous transaction to end, including the time that
-/// the coordinator itself waits.
+/// How long Produce and TxnOffsetCommit retry while the producer's previous transaction is still ending. The time that
+/// a request waits inside the transaction coordinator counts towards this limit.
 const TRANSACTION_END_WAIT: Duration = Duration::from_secs(1);
 /// The backoff before retrying a request to a transaction coordinator. A metadata update ends the backoff early.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
@@ -168,7 +168,7 @@ impl TransactionService {
         for driver in self.runtime.drivers() {
             match self.runtime.ask(&driver, request_context, &request, Some(RESPONSE_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
-                // The partition has moved, so its new coordinator lists its transactions.
+                // The partition has moved to another broker, which now lists the partition's transactions.
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(error) => return Err(error),
                 Ok(_) => return Err(ErrorCode::UnknownServerError),
@@ -196,7 +196,7 @@ impl TransactionService {
         overview
     }
 
-    /// The lock for creating `__transaction_state`. The value is when a failed creation was last logged.
+    /// The lock for creating `__transaction_state`. It holds the time at which a failed creation was last logged.
     pub(crate) fn creation(&self) -> &Mutex<Option<Instant>> {
         &self.creation
     }
@@ -214,15 +214,15 @@ fn retry_timeout(image: &MetadataImage, partition: &Partition, error: ErrorCode)
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::NetworkException => Some(COORDINATOR_MOVE_WAIT),
-        // The coordinator's broker has not heard of a new topic yet.
+        // If this broker knows the partition, retry: the coordinator's metadata does not have the new topic yet.
         ErrorCode::UnknownTopicOrPartition => has_partition(image, partition).then_some(COORDINATOR_MOVE_WAIT),
         ErrorCode::ConcurrentTransactions => Some(TRANSACTION_END_WAIT),
         _ => None,
     }
 }
 
-/// Whether the partition exists in the metadata. Only existing partitions may be added to a transaction, so a
-/// transaction's partition that is missing later must have been deleted.
+/// Whether the partition exists in the metadata. Only existing partitions may be added to a transaction. So if a
+/// partition of a transaction is missing later, it must have been deleted.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }

@@ -4,9 +4,9 @@ use std::sync::{Arc, Weak};
 
 use raftsman_types::ProducerId;
 
-/// Guards a transactional offset commit against the transaction ending while the transaction coordinator verifies it
-/// (KIP-890). If the producer's marker reaches the partition first, the guard becomes void and the commit is rejected,
-/// because it would cause a hanging transaction.
+/// Detects that a transaction has ended while its offset commit was being verified with the transaction coordinator
+/// (KIP-890). If the producer's transaction marker reaches the partition before the offsets do, the verification
+/// becomes void. The offset commit is then rejected, because it would cause a hanging transaction.
 #[derive(Debug, Clone)]
 pub struct Verification {
     is_void: Arc<AtomicBool>,
@@ -26,7 +26,7 @@ pub(super) struct Verifications {
 
 impl Verifications {
     pub fn begin(&mut self, producer: ProducerId) -> Verification {
-        // Dead entries are removed only when the map would grow, which keeps the amortized cost
+        // Remove the entries of dropped verifications only when the map is full, which keeps the amortized cost
         // constant.
         if self.open.len() == self.open.capacity() {
             self.open.retain(|_, asked| asked.strong_count() > 0);

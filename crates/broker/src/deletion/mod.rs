@@ -1,4 +1,4 @@
-//! Suspends retention, compaction, expiry and the removal of objects while they may be unsafe.
+//! Suspends retention, compaction, expiry and deletions in object storage while they could destroy needed data.
 //!
 //! | cause | found by | applies to | ends |
 //! |---|---|---|---|
@@ -6,8 +6,8 @@
 //! | logs are newer than the metadata | `status`, with the position in `stored` | all nodes | by confirmation |
 //! | the object storage has a second writer | `writers` | all nodes | by confirmation |
 //!
-//! Every second, each broker sends its wall-clock time and its suspensions to the active controller. The response
-//! contains the suspensions of the whole cluster.
+//! Every second, each broker sends its wall-clock time and the deletion suspensions that it knows to the active
+//! controller. The response contains the suspensions of the whole cluster.
 
 mod status;
 mod stored;
@@ -26,10 +26,12 @@ use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
-/// The interval between requests to the active controller until the clocks have been compared for the first time.
+/// The initial interval between requests to the active controller. It applies, with a backoff, until this broker has
+/// learned the time on which a majority of nodes agrees.
 const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The delay before the metadata position is stored, so that a failover does not wait for that disk write.
+/// The delay between a metadata change and storing the new `MetadataPosition` in the log directories. The delay keeps
+/// that disk write from slowing down a leader failover.
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
@@ -58,8 +60,8 @@ impl Deletion {
 /// Runs until the broker shuts down: exchanges deletion suspensions with the active controller, stores them on disk,
 /// and checks object storage for a second writer.
 pub(crate) async fn run(state: Arc<BrokerState>) {
-    // Wait for the registration, because this broker must compare its logs with the metadata before it reports its
-    // deletion status to other nodes.
+    // Wait until the metadata contains this broker's registration. By then the broker has compared its logs with the
+    // metadata, which it must do before it reports its deletion status.
     if state.metadata.subscribe().wait_for(|image| state.broker_status.is_registered_in(image)).await.is_err() {
         return;
     }
@@ -94,7 +96,8 @@ async fn exchange_regularly(state: &BrokerState) {
     }
 }
 
-/// Logs once for each cause that deletion is suspended, and logs when deletion resumes.
+/// Logs a warning for each new cause of a deletion suspension, and logs when deletion resumes. `logged` holds the
+/// causes that were already logged.
 fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
     let had_any = !logged.is_empty();
     logged.retain(|cause| findings.iter().any(|finding| finding.cause == *cause));
@@ -110,12 +113,14 @@ fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
     }
 }
 
-/// Sends this broker's clock and suspensions to the active controller, and merges the cluster's suspensions.
+/// Sends this broker's wall-clock time and deletion suspensions to the active controller. Merges the cluster's
+/// suspensions from the response into the local status.
 pub(crate) async fn exchange(state: &BrokerState, timeout: Duration) -> Result<(), String> {
     let status = &state.deletion.status;
     let sent = Instant::now();
     let reply = state.controller.check_deletion(status.suspensions(), timeout).await.map_err(|it| it.to_string())?;
-    // Ignore a late response. This process was paused meanwhile, so the time in the response is stale.
+    // Ignore a response that is handled long after the timeout. This process must have been paused, so the wall-clock
+    // time in the response is stale.
     if sent.elapsed() <= 2 * timeout {
         status.take_reply(reply);
     }
@@ -163,7 +168,7 @@ pub(crate) async fn confirm(state: &Arc<BrokerState>) -> Result<Vec<Finding>, St
         None => Vec::new(),
     };
     deletion.status.confirm_all(markers);
-    // Only log a failed write. If the disk is full, retention needs this confirmation to free space.
+    // Continue even if the confirmation cannot be stored. On a full disk, retention must resume to free space.
     if let Err(error) = store_off_thread(state).await {
         tracing::warn!("cannot store the confirmation yet: {error}");
     }

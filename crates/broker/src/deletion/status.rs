@@ -52,24 +52,27 @@ pub struct Finding {
 pub struct DeletionStatus {
     node_id: BrokerId,
     state: RwLock<State>,
-    /// What was last written to the log directories, to skip unchanged writes. The lock also serializes the writes.
+    /// The content last written to the log directories, used to skip writes that change nothing. The lock also
+    /// serializes the writes.
     stored: Mutex<StoredPosition>,
     changed: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// The positions read from the log directories at startup, to compare with the first metadata image.
+    /// The metadata positions stored in the log directories, as read at startup. [`DeletionStatus::observe`] compares
+    /// them with the first metadata image.
     found: Vec<Result<StoredPosition, String>>,
     /// The cluster ID and metadata position of the newest metadata image that this broker has seen.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
     /// The latest wall-clock time that a majority of nodes agreed on, and when this broker received it.
     majority: Option<(WallTime, Instant)>,
-    /// Whether the last comparison found no majority of clocks that agree.
+    /// Whether the controller's last clock comparison found no majority of nodes whose clocks agree.
     is_split: bool,
     skews: Vec<ClockSkew>,
-    /// The earliest time at which objects may be deleted. `None` until object storage has been checked.
+    /// The earliest time at which objects may be deleted from object storage. `None` until the storage has been checked
+    /// for a second writer.
     deletes_objects_from: Option<Instant>,
 }
 
@@ -90,9 +93,9 @@ impl DeletionStatus {
         DeletionStatus { node_id, state: RwLock::new(State { found, ..State::default() }), ..DeletionStatus::default() }
     }
 
-    /// Records an image's metadata position. Call this before publishing the image to the replicas. For the first
-    /// image, also suspends deletion if a stored position or `find_newer_log` shows that the logs are newer than the
-    /// metadata.
+    /// Records the metadata position of `image`. Call this before publishing the image to the replicas. The first call
+    /// also suspends deletion if the logs are newer than the metadata. The evidence for that is a position stored by
+    /// the previous run, or the result of `find_newer_log`.
     pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
         let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
         let is_first = self.state.read().applied.is_none();
@@ -126,12 +129,14 @@ impl DeletionStatus {
         self.state.read().suspensions.clone()
     }
 
-    /// Applies the active controller's response. `None` means a 0.2.0 controller, which does not compare clocks.
+    /// Applies the active controller's response. `reply` is `None` if the controller runs version 0.2.0, which does not
+    /// compare clocks. This broker then trusts its own clock.
     pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
         let own = WallTime::from(SystemTime::now());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
         self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
-        // A new controller reports no result until it has other nodes' clocks. Keep the previous result until then.
+        // A newly elected controller reports neither a majority time nor skews until other nodes have sent their
+        // clocks. Keep the previous clock comparison until then.
         if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
             let mut state = self.state.write();
             state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now())).or(state.majority);
@@ -153,7 +158,7 @@ impl DeletionStatus {
         });
     }
 
-    /// Allows the deletion of objects after a delay. Only the first call has an effect.
+    /// Allows deletions in object storage once the delay `after` has passed. Only the first call has an effect.
     pub(super) fn allow_deleting_objects(&self, after: Duration) {
         self.state.write().deletes_objects_from.get_or_insert(Instant::now() + after);
     }
@@ -176,8 +181,8 @@ impl DeletionStatus {
         self.changed.notified().await;
     }
 
-    /// Writes the metadata position and the suspensions to one file in each directory, so that a crash cannot keep the
-    /// new position but lose a suspension.
+    /// Writes the metadata position and the suspensions to each log directory. Both go into the same file, so that a
+    /// crash cannot keep the new position but lose a suspension.
     pub(super) fn store(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
         let mut stored = self.stored.lock();
         let state = self.state.read();
@@ -194,7 +199,7 @@ impl DeletionStatus {
         Ok(())
     }
 
-    /// The suspensions of all nodes, as of the last exchange with the active controller.
+    /// Returns why deletion is suspended on any node, as of the last response from the active controller.
     pub fn findings(&self) -> Vec<Finding> {
         let state = self.state.read();
         let clocks = state.skews.iter().map(|ClockSkew { node_id, ahead_ms }| {
@@ -228,8 +233,8 @@ const REMEDY_OF_SECOND_WRITER: &str =
 /// Checks that `seen`, the metadata position from the broker's previous run, is in the image's history. If it is not,
 /// returns a message that describes the lost metadata.
 fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
-    // Below feature level 4, the image does not record controller activations, so its history is incomplete. Therefore
-    // also check that the broker's new registration comes after the position of its previous run.
+    // Below feature level 4, the image does not record controller activations, so `ancestry_of` can miss lost metadata.
+    // Therefore also check that the broker's new epoch is higher than the metadata version of its previous run.
     let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
     if image.ancestry_of(seen) == Ancestry::Contained && begins_later {
         return None;
@@ -272,7 +277,7 @@ mod tests {
 
     const DAY_MS: i64 = 86_400_000;
 
-    /// Starts a broker on metadata of this version, whose controller has this epoch.
+    /// Simulates a broker start whose first metadata image has this `version` and controller `epoch`.
     fn start(directories: &[PathBuf], version: u64, epoch: u64) -> DeletionStatus {
         let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(1), epoch)));
         let status = DeletionStatus::load(BrokerId(1), directories);

@@ -10,8 +10,9 @@ use raftsman_records::crc32c;
 use raftsman_rpc::controller::StoredPosition;
 use raftsman_rpc::suspensions_to_pb;
 
-/// Reads the metadata position that is stored in a log directory. Returns `Ok(None)` if the file does not exist. A
-/// directory that cannot be read is reported as offline elsewhere, and its logs are not used.
+/// Reads the metadata position that is stored in a log directory. Returns `Ok(None)` if the file does not exist or the
+/// whole directory is unreadable. An unreadable directory is safe to skip, because it is marked offline and its logs
+/// are not used.
 pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
     let bytes = match read_position_file(&RealFs::new(), directory) {
         Ok(Some(bytes)) => bytes,
@@ -34,16 +35,17 @@ pub(super) fn write(fs: &dyn FileSystem, directory: &Path, stored: &StoredPositi
     write_position_file(fs, directory, &content).map_err(|error| error.to_string())
 }
 
-/// Suspends deletion in the whole cluster, from the next start of a stopped broker until an operator
-/// confirms. `reason` says why the metadata may be older than the logs.
+/// Stores a deletion suspension in the log directories of a stopped broker. Once that broker starts, the whole cluster
+/// suspends deletion until an operator resumes it. `reason` says why the metadata may be older than the logs.
 ///
 /// # Errors
-/// A log directory exists, but the file in it cannot be written.
+/// The position file cannot be written in an existing log directory.
 pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) -> Result<(), String> {
     let mut raised = Suspensions::default();
     raised.raise(rand::random(), SuspensionCause::NewerLogs, reason);
     log_dirs.iter().filter(|directory| directory.is_dir()).try_for_each(|directory| {
-        // A corrupt file is replaced, because it would only cause the same suspension.
+        // Overwrite a corrupt file. At startup it would only cause a `NewerLogs` suspension, which is added here
+        // anyway.
         let stored = read(directory).ok().flatten().filter(|stored| stored.cluster_id == cluster_id);
         let mut stored = stored.unwrap_or(StoredPosition { cluster_id: cluster_id.to_owned(), ..Default::default() });
         stored.suspensions.extend(suspensions_to_pb(&raised));

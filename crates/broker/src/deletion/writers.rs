@@ -1,8 +1,8 @@
 //! Prevents the deletion of objects while a second writer, such as a copy of this cluster, uses the same object
-//! storage. Each broker announces itself there with a [`WriterMarker`].
+//! storage. Each broker announces itself by storing a [`WriterMarker`] object.
 //!
-//! This broker writes its marker before any object, and lists the markers again before each deletion. So a broker that
-//! has seen an object from a copy of the cluster also sees the copy's marker.
+//! A broker stores its marker before any other object, and lists all markers before each deletion. So a broker that has
+//! seen an object written by a copy of the cluster also sees that copy's marker.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -42,8 +42,8 @@ pub(super) struct GuardedBucket {
     storage: u32,
     has_backups: bool,
     is_marked: AtomicBool,
-    /// The state of the checks for a second writer. Locked during a check, so that the deletions that arrive meanwhile
-    /// share the next check.
+    /// The state of the checks for a second writer. The lock is held during a check. All deletions that queue for the
+    /// lock meanwhile share the result of the next check.
     checks: Mutex<Checks>,
 }
 
@@ -53,16 +53,16 @@ struct Checks {
     last: Option<(Instant, Result<Checked, BucketError>)>,
     /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
-    /// When each writer's marker was first seen to have newer metadata than this broker has.
+    /// For each broker process whose marker has a newer metadata position than this broker: when that was first seen.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
 #[derive(Clone)]
 struct Checked {
-    /// Whether every marker is known to be this cluster's.
+    /// Whether every writer marker in object storage is known to come from this cluster.
     is_sole_writer: bool,
-    /// The result of storing this broker's marker, or `Ok` if no write was needed. A failure does not block deletions,
-    /// because full object storage rejects the marker and only deletions free space.
+    /// The result of storing this broker's marker, or `Ok` if no write was needed. A failure does not block deletions:
+    /// object storage that is full rejects the marker, and only deletions can free space.
     marked: Result<(), BucketError>,
 }
 
@@ -101,7 +101,7 @@ impl GuardedBucket {
     pub async fn check_regularly(&self, is_in_contact: impl Fn() -> bool) {
         loop {
             let outcome = self.check(is_in_contact()).await.and_then(|checked| checked.marked);
-            // Debug level is enough, because uploads and backups already report an outage.
+            // Debug level is enough, because uploads and backups already log an outage of the object storage.
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
             }
@@ -109,8 +109,8 @@ impl GuardedBucket {
         }
     }
 
-    /// Returns the IDs of all writer markers, so that an operator's confirmation can cover them. Returns no IDs if the
-    /// listing fails, in which case another cluster's marker needs another confirmation later.
+    /// Returns the IDs of all writer markers, so that an operator who resumes deletion can confirm those markers.
+    /// Returns no IDs if the listing fails. Another cluster's marker then suspends deletion again later.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
         let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
@@ -129,7 +129,8 @@ impl GuardedBucket {
     }
 
     /// Checks object storage for a second writer. `is_current` means that this broker is known to be in contact with
-    /// the controllers. If it is false, the result of a check that began while this call waited is reused.
+    /// the controllers. If `is_current` is false, reuses the result of any check that began while this call waited for
+    /// the lock.
     async fn check(&self, is_current: bool) -> Result<Checked, BucketError> {
         let requested = Instant::now();
         let mut checks = self.checks.lock().await;
@@ -174,8 +175,9 @@ impl GuardedBucket {
             self.is_marked.store(is_needed, Ordering::Release);
             obsolete.append(&mut own);
         }
-        // This broker may be a copy of an earlier broker with the same ID that is still running. Delay deletions, so
-        // that the original has time to see this broker's marker and to set `is_contested` in its own marker.
+        // A predecessor's marker may mean that this broker is a copy, and that the original broker is still running.
+        // Delay deletions, so that the original has time to see this broker's marker and to set `is_contested` in its
+        // own marker.
         let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()
@@ -221,20 +223,20 @@ impl GuardedBucket {
             match marker.origin(image) {
                 WriterOrigin::Registered if has_own_id => sorted.own.push(marker),
                 WriterOrigin::Registered => {}
-                // A marker covered by an operator's confirmation is safe to delete, because a writer that still runs
-                // stores a new marker.
+                // An operator has confirmed this marker, so delete it. If its writer is still running, that writer
+                // stores a new marker and is detected again.
                 _ if suspensions.is_confirmed(marker.id) => sorted.obsolete.push(marker),
                 WriterOrigin::Earlier | WriterOrigin::Unrelated if !has_own_id => {}
                 WriterOrigin::Earlier if is_in_place || !next.is_copy_of(&marker) => sorted.obsolete.push(marker),
                 WriterOrigin::Unrelated if is_predecessor => sorted.obsolete.push(marker),
-                // Deletion is already suspended because the metadata was restored, which also explains this marker. A
-                // second suspension is not needed.
+                // Deletion is already suspended because older metadata was restored. The restore also explains why this
+                // marker does not match the metadata, so do not report a second writer.
                 _ if suspensions.has(SuspensionCause::NewerLogs) && !marker.is_contested => sorted.has_undecided = true,
                 WriterOrigin::Ahead if !has_own_id => {
                     let since = ahead_since.get(&marker.incarnation).copied().unwrap_or_else(Instant::now);
                     checks.ahead_since.insert(marker.incarnation, since);
-                    // A broker in contact with the controllers lags by at most a session timeout, so a writer that
-                    // stays ahead for much longer belongs to another cluster.
+                    // This broker's metadata lags by at most a session timeout while it is in contact with the
+                    // controllers. A writer whose metadata stays newer for much longer belongs to another cluster.
                     match is_current && since.elapsed() > 2 * self.session_timeout + self.interval {
                         true => sorted.foreign.push(marker),
                         false => sorted.has_undecided = true,

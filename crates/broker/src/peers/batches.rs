@@ -12,8 +12,8 @@ use tokio::sync::oneshot;
 
 use super::Peers;
 
-/// How long a request in flight holds back the next batch for the same broker. After that, the request counts as slow
-/// and the next batch is sent, so that one partition with lagging followers does not delay the others.
+/// How long a request in flight delays the next request to the same broker. After this time, the request counts as slow
+/// and the next request is sent anyway. So one partition with lagging followers does not delay other partitions.
 const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_millis(10);
 /// The maximum number of slow requests in flight to one broker.
 const MAX_SLOW: usize = 4;
@@ -22,7 +22,8 @@ const MAX_BATCH_ITEMS: usize = 1_000;
 /// The maximum number of items queued for one broker. Further items are rejected.
 const MAX_WAITING: usize = 20_000;
 
-/// An operation on another broker that can share a request with others of its type.
+/// An operation on another broker, such as writing a transaction marker. Several operations of the same type can be
+/// sent in one request.
 pub(crate) trait BatchItem: Sized + Send + Sync + 'static {
     type Output: Send + 'static;
 
@@ -46,7 +47,7 @@ pub(crate) struct Batches<I: BatchItem> {
 
 struct Queue<I: BatchItem> {
     waiting: Vec<(I, oneshot::Sender<I::Output>)>,
-    /// Whether a request is in flight that is not yet considered slow.
+    /// Whether a request has been in flight for less than [`SLOW_REQUEST_THRESHOLD`], and so delays the next request.
     is_asking: bool,
     slow: usize,
 }
@@ -82,7 +83,8 @@ impl<I: BatchItem> Batches<I> {
         }
     }
 
-    /// Sends batches until the queue is empty, or a request is slow and another task takes over.
+    /// Sends the queued items, one request at a time, until the queue is empty. If a request is slow, this task ends
+    /// after that request, and a new task sends the remaining items.
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));

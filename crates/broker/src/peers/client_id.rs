@@ -1,8 +1,8 @@
 //! The client id of requests between brokers.
 //!
-//! The id ends with the sender's incarnation id, which is random and never sent to clients. It
-//! therefore identifies a broker even without authentication, and exempts the broker from quotas.
-//! It grants no permissions to a caller without ClusterAction.
+//! The client ID ends with the sending broker's incarnation ID, which is random and never sent to clients. The client
+//! ID therefore identifies a broker even without authentication. It exempts the broker from quotas, but grants no
+//! permissions to a caller without ClusterAction.
 
 use raftsman_metadata::MetadataImage;
 use raftsman_net::BROKER_CLIENT_PREFIX;
@@ -20,8 +20,8 @@ pub(crate) fn is_of_broker(image: &MetadataImage, client_id: &str) -> bool {
     split(client_id).is_some_and(|(id, _)| of_broker(image, id) == client_id)
 }
 
-/// Strips the incarnation ID from a client ID, for logs and metrics. Unknown incarnation IDs are stripped too, because
-/// they may belong to a broker that has just registered.
+/// Strips the incarnation ID from a broker's client ID, so that logs and metrics do not reveal it. An incarnation ID
+/// that is not in the metadata is stripped too, because its broker may have just registered.
 pub(crate) fn without_incarnation(client_id: &str) -> &str {
     let incarnation = split(client_id).map(|(_, rest)| rest).filter(|rest| rest.parse::<Uuid>().is_ok());
     incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)

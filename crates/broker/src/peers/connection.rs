@@ -16,7 +16,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects, and asks which versions the broker serves.
+    /// Connects to a broker, and sends ApiVersions to learn which API versions the broker supports.
     pub async fn open(
         broker: BrokerId,
         host: &str,
@@ -35,7 +35,8 @@ impl Connection {
         Ok(connection)
     }
 
-    /// Whether the broker has closed the connection, or sent something without a request.
+    /// Whether the connection cannot be reused: the broker has closed it or sent unsolicited data, or the SASL session
+    /// is about to expire.
     pub fn is_spent(&mut self) -> bool {
         self.exchange.is_broken()
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 use raftsman_protocol::{ApiKey, DecodeError, EncodeError};
 use raftsman_types::{BrokerId, ErrorCode};
 
-/// Why a request to another broker got no response. The outcome is unknown, unless the request was never sent.
+/// Why a request to another broker got no response. If the request was sent, the broker may still have executed it.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
     #[error("broker {0} is not part of the cluster now")]

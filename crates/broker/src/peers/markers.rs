@@ -74,15 +74,16 @@ fn encode(marker: &Marker) -> WritableTxnMarker {
     }
 }
 
-/// Groups the response's results by marker. A missing partition gets a retriable error.
+/// Returns the per-partition error codes for each of `markers`. A partition that the response omits gets a retriable
+/// error.
 fn results_by_marker(markers: &[Marker], response: &WriteTxnMarkersResponse) -> Vec<Vec<(Partition, ErrorCode)>> {
     let mut results = HashMap::new();
     for marker in &response.markers {
         for topic in &marker.topics {
             for partition in &topic.partitions {
                 let key = (ProducerId(marker.producer_id), &topic.name, partition.partition_index);
-                // Markers for a deleted and a recreated topic of the same name share a key. Keep the first error, so
-                // that both markers are retried if either fails.
+                // If a topic was deleted and recreated, the markers for the old and the new topic have the same `key`.
+                // Keep the first error, so that both markers are retried if either fails.
                 let result = results.entry(key).or_insert(ErrorCode::None);
                 if *result == ErrorCode::None {
                     *result = ErrorCode::from_code(partition.error_code);

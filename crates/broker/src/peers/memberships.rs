@@ -71,8 +71,8 @@ fn topics(asked: &AddPartitions) -> Vec<AddPartitionsToTxnTopic> {
         .collect()
 }
 
-/// Extracts one item's error codes. A result that is missing, or has another transactional ID, yields a retriable
-/// error.
+/// Returns the per-partition error codes for `asked`. If `result` is missing or has another transactional ID, every
+/// partition gets a retriable error.
 fn partition_results(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
     let result = result.filter(|result| result.transactional_id == asked.transactional_id);
     let topics = result.into_iter().flat_map(|result| result.topic_results);

@@ -1,8 +1,8 @@
 //! Sends requests to other brokers in Kafka's protocol, such as transaction markers and share state. Replication and
 //! metadata use gRPC instead.
 //!
-//! A connection serves one request at a time. While a request is in flight, later ones for the same
-//! broker are batched.
+//! A connection carries one request at a time. While a request is in flight, further operations for the same broker are
+//! queued and then sent as one request.
 //!
 //! Reading order: [`Peers`], `connection`, `batches`, then the requests: `markers`, `memberships`,
 //! `share_state`.

@@ -37,7 +37,7 @@ impl Peers {
         self.image.send_replace(Arc::clone(image));
     }
 
-    /// The metadata as it was last published here.
+    /// Returns the metadata image that was last passed to [`Peers::publish`].
     pub fn image(&self) -> Arc<MetadataImage> {
         Arc::clone(&self.image.borrow())
     }
@@ -47,8 +47,8 @@ impl Peers {
         self.image.subscribe()
     }
 
-    /// Sends a request to a broker. The request must be idempotent, because it is sent again if a pooled connection
-    /// fails, as after a broker restart.
+    /// Sends a request to a broker. The request must be idempotent: if a pooled connection fails, for example after a
+    /// broker restart, the request is sent again on a new connection.
     ///
     /// # Errors
     /// [`PeerError`]. The request fails immediately if the broker becomes fenced.

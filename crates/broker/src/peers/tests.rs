@@ -150,7 +150,7 @@ async fn queued_items_are_batched_into_the_next_request() {
     let mut left: BTreeSet<i64> = (2..30).collect();
     let mut requests = 0;
     while !left.is_empty() {
-        // The first request takes long and holds up no other.
+        // The first request is still waiting for its response, which must not block the later requests.
         let next = other.next().await;
         next.request.markers.iter().for_each(|marker| assert!(left.remove(&marker.producer_id)));
         next.respond(ErrorCode::NotLeaderOrFollower);

@@ -18,7 +18,7 @@ struct Limits {
     produce: Option<Quota>,
     fetch: Option<Quota>,
     request_time: Option<Quota>,
-    /// The controller mutation quota, only for metrics and logs. The active controller enforces it.
+    /// The controller mutation quota. The active controller enforces it; this broker uses it only for metrics and logs.
     mutations: Option<Quota>,
 }
 
@@ -53,19 +53,20 @@ impl CallerQuotas {
     /// Charges the bytes that a fetch has read to the fetch quota.
     ///
     /// # Errors
-    /// Other fetches have exhausted the quota meanwhile. The records are not counted and must not be sent.
+    /// The throttle time, if concurrent fetches have exhausted the quota. The bytes were not charged, and the records
+    /// must not be sent.
     pub(crate) fn admit_fetch(&self, bytes: usize) -> Result<(), Duration> {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Ok(()) };
         quota.admit(node.now(), bytes as f64).map_err(|pause| node.record_throttle(quota, pause))
     }
 
-    /// Charges records that are sent even if they exceed the quota.
+    /// Charges `bytes` to the fetch quota unconditionally, for records that are sent even if the quota is exhausted.
     pub(crate) fn charge_fetch(&self, bytes: usize) -> Duration {
         let Some((node, quota)) = self.get(|limits| &limits.fetch).filter(|_| bytes > 0) else { return Duration::ZERO };
         node.record_throttle(quota, quota.charge(node.now(), bytes as f64))
     }
 
-    /// Runs a request and charges the time spent polling it. Time spent waiting is not charged.
+    /// Runs a request, and charges the time spent polling it to the request quota. Time spent waiting is not charged.
     pub(crate) async fn charge_time<T>(&self, mut request: Pin<&mut dyn Future<Output = T>>) -> (T, Duration) {
         let Some((node, quota)) = self.get(|limits| &limits.request_time) else {
             return (request.await, Duration::ZERO);

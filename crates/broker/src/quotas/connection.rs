@@ -12,8 +12,8 @@ pub(crate) struct ConnectionQuotas {
     node: Arc<ClientQuotas>,
     /// Whether the connection is on the inter-broker listener.
     may_be_broker: bool,
-    /// Whether a request on this connection has already claimed to be from a broker, by its client ID prefix. Only the
-    /// first claim is checked against `connection_creation_rate`.
+    /// Whether a request on this connection has already used a client ID with [`BROKER_CLIENT_PREFIX`]. Only the first
+    /// such request is checked against `connection_creation_rate`.
     has_claimed: bool,
     last: Option<(u64, Caller, CallerQuotas)>,
 }

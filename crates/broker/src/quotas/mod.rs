@@ -1,7 +1,7 @@
 //! Enforces client quotas on this broker. The arithmetic is in the crate `quota`.
 //!
-//! A connection looks up its quotas when the metadata or its caller changes
-//! ([`ConnectionQuotas`]). Each request then charges them ([`CallerQuotas`]).
+//! A connection looks up its quotas when the metadata or the caller's identity changes ([`ConnectionQuotas`]). Each
+//! request is then charged to those quotas ([`CallerQuotas`]).
 
 mod caller;
 mod connection;

@@ -36,8 +36,8 @@ impl ClientQuotas {
         quota.admit(self.now(), 1.0).map_err(|pause| self.record_throttle(&quota, pause.min(MAX_CONNECTION_PAUSE)))
     }
 
-    /// Charges the produce quota for a write that does not use Produce. Returns the throttle time that the client's
-    /// earlier writes have caused.
+    /// Charges the produce quota for a write that is not a Produce request, such as a schema registration. Returns the
+    /// throttle time that the client's earlier writes have caused.
     ///
     /// # Errors
     /// The throttle time exceeds `max_wait`. The write was not charged.

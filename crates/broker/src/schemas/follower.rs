@@ -15,8 +15,9 @@ use tokio::time::{Instant, timeout};
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// How long the caught-up task waits before it long-polls the leader of `_schemas`. A refresh request cancels the poll,
-/// so without this delay a burst of requests would start and cancel one poll each.
+/// How long the follower task waits, once it has caught up, before it long-polls the leader of `_schemas`. Each call of
+/// [`SchemaService::fresh`] cancels the poll. Without this delay, a burst of calls would start and cancel one poll
+/// each.
 const QUIET: Duration = Duration::from_millis(20);
 /// The registry is reloaded if the leader of `_schemas` has not responded for this long, because compaction may have
 /// removed tombstones that this broker has not seen.
@@ -27,10 +28,11 @@ const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
 /// The state that the follower task publishes to readers of the registry.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The registry as of the last time that the task reached the log end.
+    /// The registry as of the last time that the follower task reached the log end of `_schemas`.
     pub registry: Option<Arc<Registry>>,
-    /// The sequence number of the latest completed refresh request. A request is complete once the task has caught up
-    /// with a log end that it looked up after the request, or has found the topic unusable.
+    /// The sequence number of the latest completed refresh request (see [`SchemaService::fresh`]). A request is
+    /// complete once the follower task has read all records that existed when the request was made. It is also complete
+    /// if `_schemas` turns out to be unusable.
     pub completed_refresh: u64,
     pub failure: Option<Unavailable>,
 }
@@ -40,7 +42,7 @@ struct Follower {
     refresh_requests: watch::Receiver<u64>,
     images: watch::Receiver<Arc<MetadataImage>>,
     replayed: Replayed,
-    /// When the leader last responded.
+    /// When the leader of `_schemas` last responded to a read.
     read_at: Instant,
     /// Whether the last step reached the end of the log.
     is_complete: bool,
@@ -82,7 +84,8 @@ pub(super) async fn run(service: SchemaService) {
 }
 
 impl Follower {
-    /// Reads once from the leader of `_schemas`, or waits until a read is possible and needed.
+    /// Reads once from the leader of `_schemas`, and applies the records. If this broker has caught up, waits for new
+    /// records, a refresh request or a leader change. `asked` is the number of the latest refresh request.
     async fn step(&mut self, asked: u64) -> Result<(), Unavailable> {
         let service = self.service.clone();
         if !service.0.broker_status.is_admitted() {
@@ -131,13 +134,14 @@ impl Follower {
         Ok(())
     }
 
-    /// Replays the leader's response. Returns whether the copy has reached the log end.
+    /// Applies the records in the leader's response. Returns whether this broker has reached the log end of `_schemas`.
     async fn replay(&mut self, reply: ReadReply, location: Location) -> Result<bool, Unavailable> {
         if reply.has_diverged {
             tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
             self.replayed = Replayed { topic: self.replayed.topic, ..Replayed::default() };
         } else if !reply.batches.is_empty() {
-            // Move the state instead of cloning it, because a clone would copy most of the indexes for each read.
+            // Move the registry to the blocking task. Replaying into a clone would copy most of its indexes on each
+            // read.
             let mut replayed = std::mem::take(&mut self.replayed);
             let replaying = tokio::task::spawn_blocking(move || (replayed.replay(reply.batches), replayed));
             let (result, replayed) = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;

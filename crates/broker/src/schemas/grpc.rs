@@ -1,5 +1,5 @@
-//! The gRPC client and service for requests to the leader of `_schemas`. The leader calls itself
-//! directly.
+//! The gRPC client and service for requests to the leader of `_schemas`. If this broker is the leader, gRPC is
+//! bypassed.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ pub(super) struct Link {
 }
 
 impl SchemaService {
-    /// The service for the inter-broker listener.
+    /// Returns the gRPC service that the inter-broker listener serves.
     pub(crate) fn server(&self) -> Authorized<SchemasServer<SchemaService>> {
         let metadata = self.0.metadata.clone();
         let server = SchemasServer::new(self.clone()).max_decoding_message_size(2 * MAX_BODY_BYTES);
@@ -59,7 +59,8 @@ impl SchemaService {
         request: &RestRequest,
     ) -> Result<Response, ChangeError> {
         if leader == self.0.config.node_id {
-            // Run the change in its own task: a panic in an append must be fatal, but the caller would catch it.
+            // Run the change in its own task. A panic in an append must end the process, but the HTTP handler that
+            // calls this method catches panics.
             let service = self.clone();
             let caller = caller.clone();
             let request = request.clone();
@@ -89,7 +90,8 @@ impl SchemaService {
         let channel = match link.as_ref().filter(|link| link.address == address) {
             Some(link) => link.channel.clone(),
             None => {
-                // Connect on the broker's runtime, because the connection outlives an HTTP listener's runtime.
+                // Connect on the broker's runtime. The caller may run on an HTTP listener's runtime, which the
+                // connection outlives.
                 let _entered = self.0.runtime.enter();
                 let connector = raftsman_net::connector(SILENCE_LIMIT, self.0.config.inter_broker_security.clone());
                 let endpoint = raftsman_net::endpoint(&address).map_err(|error| root_cause(&error))?;

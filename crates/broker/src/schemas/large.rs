@@ -1,7 +1,7 @@
-//! One thread for work on large schemas and values.
+//! A dedicated thread that parses large schemas and validates large record values.
 //!
-//! The allocator keeps up to 64 MiB of freed memory for each thread. On a thread pool, that retained memory would add
-//! up across the threads, even if only one job ran at a time.
+//! The memory allocator keeps up to 64 MiB of freed memory for each thread. A thread pool would retain that much per
+//! thread, even if only one job ran at a time.
 
 use std::sync::{Arc, LazyLock, mpsc};
 
@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// The unbounded job queue. Callers limit its length with their own permits.
+/// The thread's job queue. The channel is unbounded, but callers limit its length with their own semaphores.
 static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
     let (queue, jobs) = mpsc::channel::<Job>();
     let run = move || jobs.into_iter().for_each(|job| _ = contain("work on a large schema or value", job));
@@ -25,7 +25,8 @@ static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
 /// The error message for when [`run`] yields no result.
 pub const FAILED: &str = "work on a large schema or value failed: see the broker's log";
 
-/// Queues `work` for the thread. The work is skipped if the receiver is dropped before the work begins.
+/// Queues `work` for the dedicated thread, and returns a receiver for the result. The work is skipped if the receiver
+/// is dropped before the work begins.
 pub fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
     let (sender, receiver) = oneshot::channel();
     // If the job cannot be queued, it is dropped, and the receiver gets an error.

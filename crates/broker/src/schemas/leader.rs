@@ -18,7 +18,7 @@ use super::{RestRequest, SchemaService, WAIT_TIMEOUT};
 /// How long a long poll of `_schemas` waits for new records.
 pub(super) const READ_WAIT: Duration = Duration::from_secs(30);
 const READ_BYTES: usize = 1 << 20;
-/// The timestamps with which ListOffsets asks for the end and the start of a log.
+/// The special ListOffsets timestamps for the end offset and the start offset of a log.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
@@ -54,7 +54,8 @@ async fn read_now(
     if let Some(proof) = replicas.proof_of_leadership(at) {
         proof.over().await;
     }
-    // On a new leader, this lookup fails until all records that the previous leader acknowledged are readable.
+    // On a newly elected leader, `list_offset` fails until all records that the previous leader acknowledged are
+    // readable. So a successful read cannot miss an acknowledged change.
     let end = replicas.list_offset(at, LATEST, Isolation::ReadUncommitted, None)?.offset;
     let fetch_offset = match after {
         Some(after) => after.next_offset,
@@ -84,7 +85,8 @@ async fn read_now(
 
 impl SchemaService {
     /// Evaluates a change request against the up-to-date registry, appends the resulting records, and responds once
-    /// they are committed. Cancel safe, because the next change waits for this change's records to be committed.
+    /// they are committed. Cancel safe: if this call is dropped after the append, the next change first waits for these
+    /// records to be committed.
     pub(super) async fn change(&self, caller: &Caller, request: &RestRequest) -> Result<Response, ChangeError> {
         let rejected = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
         let replicas = &self.0.replicas;
@@ -94,8 +96,8 @@ impl SchemaService {
         let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| rejected(&error))?;
         let Location { at, leader_epoch, .. } =
             location.ok_or_else(|| rejected(&AppendError::UnknownTopicOrPartition))?;
-        // Require the same epoch in the replica and the metadata cache. The replica learns of a new epoch first, while
-        // the follower task would still read from the previous leader.
+        // Require the replica and the metadata cache to have the same leader epoch. The replica learns of a new epoch
+        // first. Until the cache follows, `self.fresh()` would read from the previous leader.
         let log = replicas
             .partition_state(at)
             .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));

@@ -1,7 +1,7 @@
 //! Runs the schema registry, whose rules are in [`raftsman_schemas::registry`].
 //!
-//! Each broker that needs schemas follows `_schemas` and serves reads from its own copy. The leader
-//! of that topic decides what is written, one request at a time. Nothing runs until the registry is
+//! Each broker that needs schemas reads `_schemas` into its own copy of the registry, and serves reads from that copy.
+//! The leader of `_schemas` evaluates and writes all changes, one request at a time. No task runs until the registry is
 //! first used.
 //!
 //! Reading order: `topic`, `follower`, `rest`, `leader`, `grpc`. `validation` is for Produce.
@@ -63,7 +63,7 @@ pub struct RegistryMetrics {
     pub is_available: bool,
     /// This broker's copy of the registry; empty until loaded.
     pub copy: Arc<Registry>,
-    /// How many HTTP requests got each status.
+    /// The number of HTTP responses, by status code.
     pub responses: BTreeMap<u16, u64>,
 }
 
@@ -92,7 +92,7 @@ struct Shared {
     responses: Mutex<BTreeMap<u16, u64>>,
 }
 
-/// Separate thread limits for each kind of slow work, so that one kind cannot delay another.
+/// Separate concurrency limits for each kind of slow registry work, so that one kind cannot delay another.
 struct Threads {
     parsing: Arc<Semaphore>,
     listing: Arc<Semaphore>,
@@ -148,8 +148,8 @@ impl SchemaService {
         self.fresh_within(WAIT_TIMEOUT).await
     }
 
-    /// Like [`fresh`](Self::fresh), but if the last attempt to catch up has failed, waits only long enough for one
-    /// retry.
+    /// Like [`fresh`](Self::fresh), but fails sooner during an outage. If the last read of `_schemas` failed, waits
+    /// only long enough for one retry.
     pub(crate) async fn fresh_unless_failing(&self) -> Result<Arc<Registry>, Unavailable> {
         let is_failing = self.0.progress.borrow().failure.is_some();
         self.fresh_within(if is_failing { 2 * RETRY } else { WAIT_TIMEOUT }).await
@@ -163,7 +163,7 @@ impl SchemaService {
             refresh = *count;
         });
         let mut progress = self.0.progress.subscribe();
-        // A timeout is ignored here, because `progress` holds the outcome either way.
+        // Ignore a timeout here. The code below reads the outcome from `progress` in either case.
         drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.completed_refresh >= refresh)).await);
         let progress = progress.borrow();
         match (&progress.failure, &progress.registry) {

@@ -1,5 +1,5 @@
-//! Authorization for subjects. Kafka's ACLs have no such resource type, so the ACLs of a subject's
-//! topic apply.
+//! Authorization for schema subjects. Kafka's ACLs have no resource type for subjects, so a subject such as
+//! `orders-value` uses the ACLs of its topic, `orders`.
 
 use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_schemas::registry::Right;
@@ -21,14 +21,14 @@ pub(super) struct Permissions<'a> {
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub caller: &'a Caller,
-    /// The permission and subject that the request explicitly asks for. Only a denial of this pair is logged, so that
-    /// filtering subjects from a list logs nothing.
+    /// The permission and subject that the request explicitly asks for. Only a denial of this pair is logged. Subjects
+    /// that are merely filtered out of a listing cause no log lines.
     pub asked: Option<(Right, Option<&'a str>)>,
 }
 
 impl Permissions<'_> {
-    /// Whether the caller has a permission on `subject`. `None` stands for the whole registry or a context, whose
-    /// settings anyone may read.
+    /// Whether the caller has the permission `right` on `subject`. A `subject` of `None` means the whole registry or a
+    /// schema context. Anyone may read the settings of those two.
     pub fn allow(&self, right: Right, subject: Option<&str>) -> bool {
         let (operation, resource) = match (subject.map(|subject| needed(right, subject)), right) {
             (Some((operation, topic)), _) => (operation, Resource::Topic(topic)),

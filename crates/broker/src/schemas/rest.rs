@@ -19,7 +19,7 @@ use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 /// The maximum size of a request body that is parsed on the caller's thread.
 const SMALL_BODY_BYTES: usize = 16 << 10;
 const LARGE_BODY_BYTES: usize = 256 << 10;
-/// How long the response to a committed change waits for this broker's copy to catch up.
+/// After a change is committed, how long the response waits for this broker's copy of the registry to show the change.
 const READ_BACK: Duration = Duration::from_secs(1);
 /// The client ID under which quotas apply to the registry's clients.
 const CLIENT_ID: &str = "raftsman-schema-registry";
@@ -65,7 +65,8 @@ impl SchemaService {
                 match self.fresh_unless_failing().await {
                     Ok(fresh) => copy = fresh,
                     Err(failure) if copy.has_contexts() => return Err(failure.into()),
-                    // With a single context, schema IDs are unambiguous, so consumers can continue without a leader.
+                    // Use the possibly stale copy. With a single schema context, schema IDs are unambiguous, so
+                    // consumers can keep working while `_schemas` has no leader.
                     Err(_) => {}
                 }
             }
@@ -78,8 +79,8 @@ impl SchemaService {
                 return Ok(response);
             }
         }
-        // Evaluate the request locally first. Most registrations repeat a known schema, and such requests, like
-        // rejected ones, need not queue at the leader.
+        // Evaluate the request on this broker first. Most requests are rejected or register a known schema. Those write
+        // nothing, so they need not queue at the leader of `_schemas`.
         let fresh = self.fresh().await?;
         self.report_hidden_id(&fresh, caller, &request);
         let decision = self.decide_on(threads, fresh, caller, request).await?;
@@ -95,7 +96,8 @@ impl SchemaService {
         Ok(response)
     }
 
-    /// Logs the denial of a lookup by schema ID for the operator. The caller is only told that the schema is unknown.
+    /// Logs an authorization failure if the request looks up a schema ID that the caller may not read. The response
+    /// says only that the schema is unknown, so the operator needs this log line to find the cause.
     fn report_hidden_id(&self, registry: &Registry, caller: &Caller, request: &Request) {
         let authorizer = &self.0.config.authorizer;
         if authorizer.is_configured()
@@ -141,7 +143,7 @@ impl SchemaService {
                 Err(failure) => ChangeError::NotWritten(failure.to_string()),
             };
             may_be_written |= matches!(failure, ChangeError::Unknown(_));
-            // Only DELETE is unsafe to retry. Any other change has the same effect and response when repeated.
+            // A DELETE that may have been written is unsafe to retry. Any other change is idempotent.
             if (may_be_written && rest.method == "DELETE") || Instant::now() >= deadline {
                 let (ChangeError::NotWritten(why) | ChangeError::Unknown(why)) = failure;
                 return Err(match may_be_written {

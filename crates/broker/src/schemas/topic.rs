@@ -9,9 +9,9 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
-/// The feature (name, minimum and maximum level) that a broker registers if it serves the schema registry, so that all
-/// brokers protect `_schemas`. Older controllers store it too, because all releases store unknown feature names. The
-/// only level is 0, so the feature cannot be finalized.
+/// The feature (name, minimum and maximum level) that a broker registers if it serves the schema registry. It tells all
+/// brokers to protect `_schemas` from clients. This works with older controllers too, because every release stores
+/// features that it does not know. The only level is 0, so the feature cannot be finalized.
 pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
 
 /// The partition of `_schemas`, and its leader.
@@ -39,8 +39,8 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// Checks whether topic `name` is protected from client writes and deletion, because the built-in registry owns it. If
-/// so, returns a broker that serves the registry. Stopped brokers are included, because they may return.
+/// Returns a broker that serves the schema registry if topic `name` belongs to the built-in registry. Clients may then
+/// neither write to the topic nor delete it. A stopped broker counts too, because it may restart.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;
@@ -48,7 +48,7 @@ pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig
     serving_broker(image, config)
 }
 
-/// A broker that has a registry listener.
+/// Returns any broker that has a schema registry listener, preferring this broker.
 pub(super) fn serving_broker(image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     let mut others = image.brokers.values().filter(|broker| broker.id != config.node_id);
     let other = others.find(|broker| broker.features.iter().any(|(name, ..)| &**name == SERVES_SCHEMAS.0));

@@ -2,8 +2,8 @@
 //! synchronous. `api/data/produce_schemas.rs` decides which check runs on which thread.
 //!
 //! A [`FullCheck`] searches the registry, parses schemas and decodes payloads, so it does not run on a network thread.
-//! The producer's connection caches the schemas that passed in [`KnownSchemas`], and a [`QuickCheck`] compares later
-//! batches only with that cache.
+//! The producer's connection keeps the accepted schemas in its [`KnownSchemas`] cache. For later batches, a
+//! [`QuickCheck`] consults only that cache.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,17 +29,18 @@ const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const MAX_TIME: Duration = Duration::from_secs(5);
 
-/// One use of a schema in a topic. The `usize` is 0 for record keys and 1 for record values.
+/// One use of a schema in a topic, which is the key of [`KnownSchemas`]. The `usize` is 0 for record keys and 1 for
+/// record values.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
-/// A connection's cache of the schemas that passed the subject check: each is registered under the subject that the
-/// topic requires. The cache is valid for one revision of the registry.
+/// A connection's cache of the schemas that are known to be registered under the subject that their topic requires. The
+/// cache is valid for one revision of the registry.
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,
-    /// The schema uses that passed the subject check, each with a selector. A selector is the payload prefix that
-    /// determines the record name: Protobuf message indexes or an Avro union branch. It is empty if the subject is the
-    /// same for every payload.
+    /// The accepted schema uses, each with a selector. A selector is the payload prefix that determines the record
+    /// name, and with it the subject: Protobuf message indexes or an Avro union branch. The selector is empty if the
+    /// subject does not depend on the payload.
     uses: BTreeSet<(Use, Vec<u8>)>,
 }
 
@@ -52,8 +53,8 @@ impl KnownSchemas {
         }
     }
 
-    /// Looks up a record's key or value in the cache. Returns the cached selector that its payload starts with, or
-    /// `None` if the subject still has to be checked against the registry.
+    /// Looks up a record's key or value in the cache. Returns the cached selector (see `uses`) that the payload starts
+    /// with. Returns `None` if the subject still has to be checked against the registry.
     fn selector(&self, used: Use, framed: &Framed<'_>) -> Option<&[u8]> {
         if self.uses.contains(&(used, Vec::new())) {
             return Some(&[]);
@@ -70,7 +71,7 @@ fn selects(selector: &[u8], framed: &Framed<'_>) -> bool {
     framed.bytes().take(selector.len()).eq(selector.iter().copied())
 }
 
-/// A key or value that has to be checked.
+/// The bytes of a record key or value to validate, and the subject name strategy that applies to them.
 type Checked<'a> = (SubjectNameStrategy, &'a [u8]);
 
 fn parts<'a>(rules: SchemaValidation, record: &RecordView<'a>) -> [(Part, Option<Checked<'a>>); 2] {
@@ -86,8 +87,8 @@ pub struct QuickCheck<'a> {
     rules: SchemaValidation,
     /// The most recent cache hit for keys (index 0) and values (index 1), which saves a lookup for the next record.
     last: [Option<(SchemaId, &'a [u8])>; 2],
-    /// The magic byte and schema ID of the last accepted key (index 0) and value (index 1) whose subject does not
-    /// depend on the payload. Later records with the same five bytes need no lookup.
+    /// The magic byte and schema ID of the last accepted key (index 0) and value (index 1). Later records that start
+    /// with these five bytes need no lookup. Set only if the subject does not depend on the payload.
     prefixes: [Option<[u8; 5]>; 2],
     pub has_passed: bool,
 }
@@ -262,8 +263,8 @@ impl<'a> FullCheck<'a> {
         checked.map_err(|error| Fault::Payload(framed.id, error))
     }
 
-    /// Checks that the schema is registered under the required subject. Returns the payload's selector, unless the
-    /// selector is too long to cache.
+    /// Checks that the schema is registered under the required subject. Returns the selector to cache, which is the
+    /// payload prefix that determines the subject. Returns `None` if that prefix exceeds [`MAX_SELECTOR_BYTES`].
     fn check_subject(
         &mut self,
         part: Part,
@@ -297,7 +298,8 @@ impl<'a> FullCheck<'a> {
         Ok(schema)
     }
 
-    /// The required subject, or the default context if the strategy needs a record name and there is none.
+    /// Returns the subject under which the schema must be registered. If `strategy` needs a record name but
+    /// `record_name` is `None`, returns `Subject::default()`, which names only the default schema context.
     fn subject(&self, part: Part, strategy: SubjectNameStrategy, record_name: Option<String>) -> Subject {
         Subject::of_record(strategy, self.topic.1, part, || record_name).unwrap_or_default()
     }

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use super::ShareService;
 use super::sessions::Member;
 
-/// The share sessions of a connection, which end when the connection closes.
+/// The share sessions of one client connection. The sessions end when the connection closes.
 #[derive(Default)]
 pub struct ShareConnection {
     sessions: Mutex<HashMap<Member, (ShareService, u64)>>,

@@ -1,8 +1,8 @@
 //! Dead-letter queues of share groups (KIP-1191).
 //!
-//! The leader first stores in the share coordinator that the records are undeliverable. It then writes the records to
-//! the dead-letter topic, and finally archives them. A new leader can therefore resume the work: dead letters may be
-//! duplicated, but none are lost.
+//! The partition leader first stores in the share coordinator that the records are undeliverable. It then writes a dead
+//! letter for each record to the dead-letter topic. Finally it sets the records' state to archived. A new leader can
+//! therefore resume the work: dead letters may be duplicated, but none are lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +33,8 @@ const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// The approximate size limit for one read of original records, and for one batch written to the dead-letter topic.
 const PORTION_BYTES: usize = 1 << 20;
-/// Keeps the read for a few original records small. A read always returns at least one batch.
+/// The assumed record size, which keeps the read small if only a few original records are needed. Underestimating is
+/// harmless, because a read always returns at least one batch.
 const READ_BYTES_PER_RECORD: usize = 16 * 1024;
 
 /// The offset of a rejected or undeliverable record, and the record itself unless it is deleted or corrupt.
@@ -42,8 +43,8 @@ type Original = (Offset, Option<Record>);
 /// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
     node_id: BrokerId,
-    /// The required prefix of dead-letter topic names. Like the next two fields, it holds the value from
-    /// `server.properties`, which a dynamic config may override.
+    /// The required prefix of dead-letter topic names. `prefix`, `creates` and `max_message_bytes` come from
+    /// `server.properties`. A dynamic config may override each of them.
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
@@ -103,7 +104,7 @@ impl DeadLetterTopics {
         let partition = partition % count;
         let leader = leader_of(topic, partition)
             .ok_or_else(|| DeadLetterError::Retriable(format!("partition {partition} of {name} has no leader")))?;
-        // Use the leader's message size limit, which a per-broker or cluster-wide dynamic config may override.
+        // Use the `max.message.bytes` that applies on the dead-letter partition's leader, including dynamic configs.
         let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
         let max_message_bytes = in_force.and_then(|config| usize::try_from(config.max_message_bytes).ok());
@@ -187,21 +188,22 @@ fn leader_of(topic: &TopicImage, partition: i32) -> Option<BrokerId> {
     topic.partition(partition)?.leader
 }
 
-/// The topic's name, or its id once it is deleted.
+/// Returns the name of the driver's topic, or the topic ID if the topic has been deleted.
 fn name_of(image: &MetadataImage, driver: &Driver) -> String {
     image.topic(driver.at.topic_id).map_or_else(|| driver.at.topic_id.to_string(), |topic| topic.name.to_string())
 }
 
 impl Driver {
-    /// Writes all dead letters and archives their records. As in Kafka, records are archived without a dead letter if
-    /// the configuration prevents the write.
+    /// Writes all pending dead letters, and then marks their source records as archived. As in Kafka, a record is
+    /// archived without a dead letter if a configuration error prevents the write.
     pub(super) async fn archive(self: Arc<Self>) {
         let mut pause = BACKOFF.initial;
         while let Some((letters, change)) = self.next_dead_letters() {
             if !self.is_current() {
                 return;
             }
-            // Wait until the records' state is stored. Otherwise the next leader would deliver them again.
+            // Wait until the share coordinator has stored that the records are undeliverable. Otherwise a new leader
+            // could deliver records that already have a dead letter.
             if self.stored(change).await.is_err() {
                 continue;
             }
@@ -225,7 +227,8 @@ impl Driver {
         }
     }
 
-    /// Writes as many dead letters as fit into a batch. Returns the last offset that the result covers.
+    /// Writes as many dead letters as fit into one batch. Returns the outcome, and the last offset of the source
+    /// partition to which the outcome applies.
     async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), DeadLetterError>) {
         match self.next_batch(letters).await {
             Ok((_, batch, last)) if batch.is_empty() => (last, Ok(())),
@@ -253,7 +256,8 @@ impl Driver {
         for (offset, original) in originals {
             let mut letter = compose(offset, original.as_ref().filter(|_| to.copies_records));
             if size_of(&letter) > to.max_message_bytes {
-                // Omit the oversized original. The headers still give the record's position.
+                // The letter is too large, so leave out the original key, value and headers. The `__dlq.errors.*`
+                // headers still give the record's topic, partition and offset.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
@@ -265,9 +269,9 @@ impl Driver {
         Ok((to, batch, last))
     }
 
-    /// Reads the original records, and returns them with the last offset that the read covers. The range may include
-    /// transaction markers and offsets that compaction has removed, because members acquire those too. They are omitted
-    /// from the result.
+    /// Reads the source records of `letters`. Returns the records and the last offset that the read covers. The offset
+    /// range of `letters` may include transaction markers and offsets removed by compaction, because members acquire
+    /// whole ranges. The result omits such offsets.
     async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Original>, Offset), DeadLetterError> {
         let unreadable = |last: Offset| Ok(((letters.first..=last).map(|offset| (offset, None)).collect(), last));
         let count = usize::try_from(letters.last - letters.first + 1).unwrap_or(usize::MAX);
@@ -285,12 +289,12 @@ impl Driver {
                 return Err(DeadLetterError::Retriable("the records are being read from object storage".to_owned()));
             }
             Ok(fetched) => fetched,
-            // Retention has deleted the first records of the range, but perhaps not all.
+            // Retention has deleted the records below `start`. The rest of the range, if any, is read in the next call.
             Err(FetchError::OffsetOutOfRange { start, .. }) if letters.first < start => {
                 return unreadable(letters.last.min(start - 1));
             }
             Err(FetchError::OffsetOutOfRange { .. }) => return unreadable(letters.last),
-            // Retrying a corrupt batch would not help. The dead letter still gives the record's position.
+            // A retry cannot read a corrupt batch either, so write the dead letter without the original record.
             Err(FetchError::Corrupt) => return unreadable(letters.first),
             Err(error) => return Err(DeadLetterError::Retriable(format!("reading records: {}", error.error_code()))),
         };
@@ -302,7 +306,8 @@ impl Driver {
     }
 }
 
-/// Returns the application records among `letters`, and the last of their offsets that the batches cover.
+/// Returns the data records of `batches` in the offset range of `letters`. Also returns the last offset of that range
+/// that `batches` cover.
 fn originals_in(batches: &[RecordBatch], letters: &DeadLetters) -> (Vec<Original>, Offset) {
     let mut originals = Vec::new();
     for batch in batches.iter().filter(|batch| !batch.is_control() && batch.base_offset() <= letters.last) {
@@ -323,12 +328,12 @@ fn originals_in(batches: &[RecordBatch], letters: &DeadLetters) -> (Vec<Original
     (originals, batches.last().map_or(letters.first - 1, |batch| batch.last_offset().min(letters.last)))
 }
 
-/// The size of a batch with this record alone.
+/// Returns the size in bytes of a batch that contains only `record`.
 fn size_of(record: &Record) -> usize {
     BatchBuilder::new(Compression::None).append_record(record).uncompressed_size()
 }
 
-/// Builds a dead-letter record. Kafka's dead-letter headers follow the headers of the original record.
+/// Builds a dead-letter record. The `__dlq.errors.*` headers are appended after the original record's headers.
 fn letter(
     topic: &str,
     partition: i32,

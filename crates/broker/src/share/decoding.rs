@@ -1,5 +1,5 @@
 //! Decodes record batches for share groups, to read keys and timestamps and to rewrite a batch with only its acquired
-//! records. Batches are decoded only if a retry backoff, a delivery delay or key order applies.
+//! records. Batches are decoded only if a retry backoff, a delivery delay or per-key ordering is in use.
 
 use std::hash::{DefaultHasher, Hasher};
 
@@ -16,7 +16,7 @@ const MAX_INLINE_BYTES: usize = 256 * 1024;
 /// The compression ratio that is assumed when the size of records is estimated.
 const COMPRESSION_RATIO: usize = 8;
 
-/// Bounds the threads that decode large batches, and their memory.
+/// Limits how many threads decode large batches at a time, which also limits the memory used for decoding.
 static DECODERS: Semaphore = Semaphore::const_new(4);
 
 /// Estimates the size of a batch after decompression.
@@ -44,11 +44,12 @@ pub(super) async fn run<T: Send + 'static>(
     working.await.map_err(|_| ErrorCode::NotLeaderOrFollower)
 }
 
-/// Lists up to `max_records` deliverable records of the batches that were read from offset `from`. Transaction markers
-/// and aborted batches are omitted, so they are never delayed and never block a key.
+/// Lists the offsets, timestamps and key hashes of the records in `batches`, starting at offset `from`. Decodes at most
+/// `max_records` records. Transaction markers and aborted batches are omitted, so they are never delayed and never
+/// block a key.
 ///
 /// # Errors
-/// The record at `from` cannot be decoded. A later corrupt record only ends the list.
+/// The record at `from` cannot be decoded. A corrupt record at a later offset is no error, but ends the list.
 pub fn inspect(
     (batches, found): (&[RecordBatch], &[BatchRange]),
     from: Offset,
@@ -107,14 +108,14 @@ pub(super) fn count_acquired(acquired: &[Acquired], first: Offset, last: Offset)
     ranges.take_while(|range| range.first <= last).map(|range| range.last.min(last) - range.first.max(first) + 1).sum()
 }
 
-/// Whether less than half of a batch is acquired.
+/// Whether `acquired` covers less than half of the records in `batch`.
 pub(super) fn is_mostly_skipped(batch: &RecordBatch, acquired: &[Acquired]) -> bool {
     2 * count_acquired(acquired, batch.base_offset(), batch.last_offset()) < i64::from(batch.header().record_count)
 }
 
-/// Rewrites a batch with only its acquired records, if less than half of its records are acquired. Otherwise, with key
-/// order, a batch of 500 records with the same key would be sent 500 times. A corrupt batch is returned unchanged, so
-/// that the client reports the corruption.
+/// Rewrites a batch to contain only its acquired records, if those are less than half of the batch. Per-key ordering
+/// delivers one record of a key at a time, so a batch of 500 records with one key would otherwise be sent 500 times. A
+/// corrupt batch is returned unchanged, so that the client reports the corruption.
 pub fn only_acquired(batch: &RecordBatch, acquired: &[Acquired]) -> Bytes {
     let rewritten = is_mostly_skipped(batch, acquired).then(|| rewrite(batch, acquired).ok()).flatten();
     rewritten.filter(|bytes| bytes.len() < batch.size_in_bytes()).unwrap_or_else(|| batch.bytes().clone())

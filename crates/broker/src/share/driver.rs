@@ -22,13 +22,14 @@ use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a share fetch waits for the share coordinator to return the partition's state.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long loading a share partition waits for acknowledged writes to be committed, before it looks up the log end.
+/// How long [`Driver::load`] waits for already acknowledged writes to be committed, before it looks up the latest
+/// offset.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// What the drivers of all partitions share.
+/// The resources that the [`Driver`]s of all share-partitions on this broker use together.
 pub(super) struct Shared {
     pub replicas: ReplicaManager,
     pub states: ShareStateService,
@@ -36,9 +37,9 @@ pub(super) struct Shared {
     pub write_timeout: Duration,
     pub clock: SystemClock,
     pub tokio: Handle,
-    /// The sum of all [`WaitingBudget`]s.
+    /// The broker-wide usage of the budget for waiting records, which is the sum of all [`WaitingBudget`]s.
     pub waiting_total: Arc<AtomicI64>,
-    /// Counts the waiting records that were deleted from the log.
+    /// Counts the records that were deleted from the log while a backoff, a delay or per-key ordering held them back.
     pub removed: Counter,
 }
 
@@ -59,9 +60,10 @@ struct Inner {
     kept: KeptPartition,
     /// Whether the task that writes to the dead-letter queue is running.
     is_archiving: bool,
-    /// Whether this driver was unloaded while idle. It then persists nothing more, because a new driver takes over.
+    /// Whether [`Driver::end_if_idle`] has ended this driver. An ended driver stores no more changes, because a new
+    /// driver takes over the share-partition.
     has_ended: bool,
-    /// The members to wake when records become available. A fetch adds its member, and a wake-up removes all members.
+    /// The members to wake when records become available. Each fetch registers its member, and waking clears the map.
     waiting: HashMap<Str, DataWaker>,
     /// The group's limits on record locks, delivery attempts and waiting records, as of the last fetch.
     limits: Limits,
@@ -82,15 +84,15 @@ impl Inner {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
-    /// The share coordinator has stored this many changes.
+    /// The share coordinator has stored all state changes up to this sequence number.
     Stored(u64),
     /// The share coordinator rejects changes, because another leader or an administrator has changed the state.
     Lost(ErrorCode),
 }
 
 impl Driver {
-    /// Loads the state that the previous leader stored. Without a stored start offset, `share.auto.offset.reset`
-    /// applies.
+    /// Creates a driver from the state in the share coordinator. If no start offset is stored yet,
+    /// `share.auto.offset.reset` decides where the group starts.
     pub(super) async fn load(
         shared: &Arc<Shared>,
         group: &Str,
@@ -134,13 +136,14 @@ impl Driver {
             }),
             progress: watch::Sender::new(Progress::Stored(0)),
         });
-        // An empty change starts writing any dead letters that the previous leader left unwritten.
+        // Apply a no-op change, so that `react` starts writing any dead letters that the previous leader left
+        // unwritten.
         driver.change(|_, _| ());
         Ok(driver)
     }
 
-    /// Updates the state machine and starts persisting the change. Returns the change's sequence number for
-    /// [`stored`](Self::stored).
+    /// Applies `change` to the state machine and starts persisting the new state. Returns the result of `change`, and
+    /// the sequence number to pass to [`stored`](Self::stored).
     pub fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut SharePartition, MonotonicTime) -> T) -> (T, u64) {
         let mut inner = self.inner.lock();
         let before = self.prepare(&mut inner);
@@ -149,12 +152,13 @@ impl Driver {
         (result, inner.kept.machine().changes())
     }
 
-    /// Updates the state machine's wall-clock time, and captures the state that `react` compares with after the change.
+    /// Runs before each state change. Updates the state machine's wall-clock time, and returns the values that `react`
+    /// needs to detect what the change did.
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
-        // The time is advanced before `readiness` is captured, so records that become due wake no member. Members have
-        // their own timers for due times.
+        // Advance the time before capturing `readiness`, so that an expired delivery delay does not wake members. Each
+        // member has its own timer for that.
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }
@@ -171,7 +175,8 @@ impl Driver {
             self.shared.removed.add(records);
             tracing::warn!(group = %self.key.group, partition = %self.at, records, "retention or DeleteRecords removed waiting records before the share group finished them");
         }
-        // Only state changes wake members here. For newly committed records, the replica wakes them.
+        // Wake members only if this state change made records available. When new records are committed to the log, the
+        // replica wakes the members.
         if machine.readiness(before.now, &inner.limits).improves_on(before.readiness) {
             inner.wake_members();
         }
@@ -186,8 +191,8 @@ impl Driver {
         }
     }
 
-    /// Registers a member to be woken once, when records are released or the lock limit allows new records again.
-    /// Returns the group's limits, reduced to what the broker's budget allows.
+    /// Registers a member for one wake-up, when records are released or the partition drops below its record lock
+    /// limit. Returns `limits`, with the limit on waiting records capped by this partition's [`WaitingBudget`].
     pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) -> Limits {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
@@ -205,7 +210,7 @@ impl Driver {
         self.change(|machine, now| machine.release(now, member, limits));
     }
 
-    /// Completes when the share coordinator has stored a change.
+    /// Waits until the share coordinator has stored the state change with the sequence number `change`.
     ///
     /// # Errors
     /// The coordinator rejected the change or timed out. After a timeout, the change may still be stored.
@@ -229,13 +234,14 @@ impl Driver {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
 
-    /// Whether the driver's state is still valid and the driver has not ended. The caller checks the leader epoch.
+    /// Whether this driver can still serve requests: no change was rejected, and the driver was not ended while idle.
+    /// Does not check the leader epoch, which the caller must do.
     pub(super) fn is_usable(&self) -> bool {
         !self.is_lost() && !self.inner.lock().has_ended
     }
 
-    /// Whether this broker still leads the partition in this epoch, and the stored state is not known to have been
-    /// replaced by another leader or an administrator.
+    /// Whether this broker still leads the partition in the driver's leader epoch, and [`is_lost`](Self::is_lost) is
+    /// false.
     pub(super) fn is_current(&self) -> bool {
         !self.is_lost() && self.is_leader()
     }
@@ -267,7 +273,8 @@ impl Driver {
         }
     }
 
-    /// Marks the state as lost if the share coordinator reports that it was reset or deleted.
+    /// Asks the share coordinator whether the stored state was reset or deleted. If so, sets [`Progress::Lost`], so
+    /// that the state is reloaded.
     pub(super) async fn check_state_epoch(&self) {
         let request = Request { key: self.key.clone(), action: Action::Summarize };
         if let Ok(stored) = self.shared.states.ask(&request, Duration::ZERO).await
@@ -326,8 +333,8 @@ impl Driver {
         }
     }
 
-    /// Tells the state machine that the share coordinator has stored its changes up to `changes`. With key order, this
-    /// may make the next record of a key available.
+    /// Tells the state machine that the share coordinator has stored all changes up to the sequence number `changes`.
+    /// With per-key ordering, this may make the next record of a key available.
     fn confirm(self: &Arc<Self>, changes: u64) {
         let mut inner = self.inner.lock();
         let before = self.prepare(&mut inner);

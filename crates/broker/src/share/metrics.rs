@@ -9,7 +9,7 @@ const KINDS: [(Acknowledgement, &str); 4] = [
     (Acknowledgement::Renew, "Renew"),
 ];
 
-/// Records that members of share groups have acknowledged, by kind.
+/// The number of records that share group members have acknowledged, by acknowledgement type.
 #[derive(Debug, Default)]
 pub struct AcknowledgedRecords([Counter; KINDS.len()]);
 

@@ -1,10 +1,10 @@
 //! The partition leader's side of share groups (KIP-932): tracks which member has acquired which records.
 //!
 //! The state machine is in [`raftsman_coordinator::share_partition`]. A `Driver` runs it for one group and partition,
-//! reads the records, and persists every change through the share coordinator. With share sessions, members list their
-//! partitions only once, and their records are released when they disconnect.
+//! reads the records, and persists every change through the share coordinator. A share session remembers a member's
+//! partitions between requests. When the member disconnects, the session ends and its records are released.
 //!
-//! Records have no background timers: the next request detects expired locks and due records.
+//! There is no background timer per record. Instead, the next request detects expired locks, backoffs and delays.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
 //! `session_partitions`, `settings`.
@@ -70,7 +70,7 @@ struct Slots {
     by_group: HashMap<Str, HashMap<TopicIdPartition, Slot>>,
 }
 
-/// The cache entry of a share-partition in one leader epoch. The first request that needs the driver loads it.
+/// The cache entry for a share-partition's [`Driver`] in one leader epoch. The driver is loaded on first use.
 #[derive(Clone)]
 struct Slot {
     leader_epoch: LeaderEpoch,
@@ -167,7 +167,7 @@ impl ShareService {
     ) -> Result<SharedPartitions, ErrorCode> {
         let member = Member { group: group.detached(), member: member.detached() };
         if epoch == FIRST {
-            // The records that the member held in its last session are released.
+            // The member starts a new session, so end its old session and release the records that it still holds.
             if let Some(id) = self.0.sessions.id_of(&member, principal) {
                 self.abort(&member, id);
             }
@@ -187,8 +187,8 @@ impl ShareService {
         }
     }
 
-    /// Ends session `id`, which the member did not close itself, and releases the member's records. Does nothing if the
-    /// member has started a newer session.
+    /// Ends session `id` and releases the member's records, for example because the connection closed. Does nothing if
+    /// the member has since started a newer session.
     fn abort(&self, member: &Member, id: u64) {
         if let Some(limits) = self.0.sessions.remove(member, Some(id)) {
             self.release(member, &limits);
@@ -208,8 +208,8 @@ impl ShareService {
     }
 
     /// Drops a group's idle drivers if the group has no sessions. An administrator may reset the offsets of such a
-    /// group, so its state must be reloaded on the next fetch. A driver with waiting records is ended, but stays in its
-    /// slot until that reload.
+    /// group, so the next fetch must reload the state. A driver with waiting records is ended but stays in its
+    /// [`Slot`], so that the next driver can copy its backoff deadlines.
     fn drop_idle_drivers(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;
@@ -221,7 +221,8 @@ impl ShareService {
 }
 
 impl Slots {
-    /// Unloads the partitions whose state is obsolete, and those that no member has asked for lately.
+    /// Unloads the drivers whose leader epoch or state is obsolete. Also unloads drivers that have no unfinished work
+    /// and got no request for [`IDLE`].
     fn sweep(&mut self, now: Instant) {
         let is_needed = |slot: &Slot| {
             let is_used = now.duration_since(slot.used) < IDLE;

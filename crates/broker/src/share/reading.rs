@@ -15,19 +15,19 @@ use super::{Driver, ShareGroupSettings};
 use crate::quotas::CallerQuotas;
 use crate::reserved_read::read_reserved;
 
-/// The maximum number of attempts to acquire records from one partition before a share fetch moves on to the next. An
-/// attempt is repeated if it finds nothing to deliver, such as only deleted or aborted records.
+/// The maximum number of attempts to acquire records from one partition before a share fetch moves on to the next
+/// partition. Another attempt follows if a read finds nothing deliverable, for example only aborted records.
 const MAX_READ_ATTEMPTS: usize = 10;
 /// The size of a fetch's first read, which is used to estimate the record size.
 const FIRST_READ: usize = 16 * 1024;
-/// Limits each read to this multiple of the bytes read so far. The estimated read size would be too high if the first
-/// records were unusually large.
+/// Limits each read to this multiple of the bytes read so far. The read size is estimated from the first records, so it
+/// would be too high if those records were unusually large.
 const MAX_GROWTH: usize = 8;
-/// The maximum size of one inspection, which reads ahead for the keys and timestamps of records. The first batch may
-/// exceed this size.
+/// The maximum bytes that [`Driver::read_ahead`] reads to inspect the keys and timestamps of upcoming records. The
+/// first batch may exceed this size.
 const MAX_INSPECTED_BYTES: usize = 1 << 20;
-/// An inspection may always decode this many records, even if the member wants fewer, because some of the records may
-/// turn out to be delayed or blocked.
+/// [`Driver::read_ahead`] may decode this many records even if the member wants fewer. Some of the records may turn out
+/// to be delayed, or blocked by an earlier record with the same key.
 const MIN_INSPECTED_RECORDS: usize = 256;
 
 #[cfg(test)]
@@ -42,7 +42,8 @@ pub(crate) struct PartitionFetch<'a> {
     pub rules: DeliveryRules,
     pub request: AcquireRequest<'a>,
     pub max_bytes: usize,
-    /// The size of the records already in the response. If it is 0, the first batch may exceed `max_bytes`.
+    /// The bytes of records already in the response. If the response is still empty, the first batch may exceed
+    /// `max_bytes`.
     pub response_bytes: usize,
     pub quotas: &'a CallerQuotas,
 }
@@ -67,18 +68,19 @@ impl AcquiredBatches {
     }
 }
 
-/// Reads batches with increasing read sizes until enough records are found. The record size is not known in advance,
-/// and a request's byte limit usually covers far more records than the member can acquire.
+/// The progress of reading one partition in steps of increasing size, until enough records are found. A single read up
+/// to the request's byte limit would usually return far more records than the member can acquire. The right size is not
+/// known in advance, because it depends on the record size.
 struct Reading {
     /// The offset of the next read.
     next: Offset,
-    /// How many offsets to read, excluding aborted batches. Reading stops when `seen` reaches this number.
+    /// How many offsets to read, not counting aborted batches. Reading stops when `seen` reaches this number.
     wanted: usize,
     seen: usize,
     max_bytes: usize,
     at_least_one: bool,
     bytes: usize,
-    /// Why nothing more is read, even if more records are wanted.
+    /// Why reading stopped, if it cannot continue regardless of `wanted`.
     stop: Option<Stop>,
     batches: Vec<RecordBatch>,
     found: Vec<BatchRange>,
@@ -123,7 +125,7 @@ impl Reading {
         Some((step.min(space), step < space || self.takes_any_size()))
     }
 
-    /// Whether the read made progress: it found batches, or found that the records at its offset were deleted.
+    /// Whether reading made progress: it found batches, or found that the offset `next` is below the log start offset.
     fn has_progressed(&self) -> bool {
         !self.found.is_empty() || self.next < self.log_start
     }
@@ -132,7 +134,8 @@ impl Reading {
         self.bytes == 0 && self.at_least_one
     }
 
-    /// Takes the result of a read. `end` is the offset up to which the group may read.
+    /// Adds the batches of one read, and sets `stop` if no further read is possible. `end` is the high watermark or the
+    /// last stable offset, depending on the group's isolation level.
     fn add(&mut self, fetched: &Fetched, end: Offset) -> Result<(), ErrorCode> {
         self.log_start = fetched.log_start_offset;
         if fetched.bytes() == 0 {
@@ -168,7 +171,8 @@ impl Reading {
 
 impl Driver {
     /// Acquires the next available records for a member, if any. Also returns the delay after which the member must
-    /// check again, even if neither `news` nor the replica wakes it.
+    /// fetch this partition again, or `None` to wait for a wake-up. `news` is woken when a state change makes records
+    /// available.
     pub async fn fetch(
         self: &Arc<Self>,
         fetch: &PartitionFetch<'_>,
@@ -178,7 +182,7 @@ impl Driver {
         let turn = self.fetching.lock().await;
         let limits = self.watch(fetch.request.member, news, fetch.settings.limits);
         for _ in 0..MAX_READ_ATTEMPTS {
-            // An error in reading ahead is reported only after the records before it are delivered.
+            // Keep a `read_ahead` error for later, so that the records before the failing offset are delivered first.
             let ahead = match fetch.rules.needs_inspection() {
                 true => Box::pin(self.read_ahead(fetch, &limits, memory)).await,
                 false => Ok(None),
@@ -284,7 +288,7 @@ impl Driver {
                     reading.log_start = start;
                     reading.stop = Some(Stop::Unreadable);
                 }
-                // The records before a corrupt batch are delivered. A later fetch reports the error.
+                // Stop at the unreadable batch, and deliver the records before it. A later fetch reports the error.
                 Err(FetchError::Corrupt | FetchError::Repairing | FetchError::Bucket) if !reading.found.is_empty() => {
                     reading.stop = Some(Stop::Unreadable)
                 }
@@ -295,8 +299,9 @@ impl Driver {
     }
 }
 
-/// Selects the batches to send. If records can be held back (`may_wait`), the acquired records may be scattered, so a
-/// batch with few acquired records is rewritten to contain only those.
+/// Selects the batches to send. `may_wait` means that backoffs, delays or per-key ordering can hold records back, so
+/// the acquired offsets may have gaps. In that case, a batch with few acquired records is rewritten to contain only
+/// those records.
 async fn select(
     reading: Reading,
     acquired: Vec<Acquired>,
@@ -352,8 +357,8 @@ mod tests {
 
     use super::*;
 
-    /// Reads a long log of batches with ten records of 1,000 bytes. Returns the records that were
-    /// kept, and the number of reads.
+    /// Simulates reading a long log in which each batch has ten records of 1,000 bytes. Returns the number of records
+    /// that were kept, and the number of reads.
     fn read(offsets: i64, max_bytes: usize, at_least_one: bool) -> (usize, usize) {
         let batch_at = |offset| {
             let mut builder = BatchBuilder::new(Compression::None);

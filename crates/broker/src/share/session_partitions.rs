@@ -8,14 +8,14 @@ use tokio::time::Instant;
 
 use super::ShareGroupSettings;
 
-/// The most partitions in one session.
+/// The maximum number of partitions in one share session.
 const MAX_PARTITIONS: usize = 100_000;
 
 /// The partitions that a member fetches from. A fetch reads, in round-robin order, only the partitions that are *due*,
 /// meaning that they may have records for the member.
 ///
-/// A partition that had nothing for the member becomes due again when records are committed, its
-/// leader changes, the group's driver has records for the member, or a lock expires.
+/// A partition that had no records for the member becomes due again when new records are committed, the leader changes,
+/// records are released, or a lock expires.
 #[derive(Default)]
 pub(crate) struct SessionPartitions {
     numbers: HashMap<TopicIdPartition, u32>,
@@ -24,7 +24,7 @@ pub(crate) struct SessionPartitions {
     due: VecDeque<u32>,
     timers: BTreeSet<(Instant, u32)>,
     waiter: DataWaiter,
-    /// The group's settings and the ACLs at the last fetch. If either changes, all partitions are read again.
+    /// The group's settings and the ACLs at the last fetch. If either changes, the next fetch reads every partition.
     terms: Option<(ShareGroupSettings, Acls)>,
 }
 
@@ -39,7 +39,8 @@ impl SessionPartitions {
         self.entries.is_empty()
     }
 
-    /// Adds a partition. Returns false if the session has it already, or is full.
+    /// Adds a partition to the session. Returns false if the partition is already in the session, or the session is
+    /// full.
     pub fn add(&mut self, at: TopicIdPartition) -> bool {
         if self.numbers.contains_key(&at) || self.entries.len() >= MAX_PARTITIONS {
             return false;
@@ -76,7 +77,7 @@ impl SessionPartitions {
         }
     }
 
-    /// Marks partitions as due if they were woken or their timer has expired.
+    /// Queues a partition for a read if its [`DataWaker`] has fired or its timer has expired.
     pub fn collect_due(&mut self, now: Instant) {
         while let Some(&(_, number)) = self.timers.first().filter(|(when, _)| *when <= now) {
             self.set_timer(number, None);
@@ -92,7 +93,7 @@ impl SessionPartitions {
         Some(entry.at)
     }
 
-    /// Returns a partition to the front of the queue.
+    /// Undoes [`take_due`](Self::take_due): puts the partition back at the front of the read queue.
     pub fn put_back(&mut self, at: TopicIdPartition) {
         let Some(&number) = self.numbers.get(&at) else { return };
         if self.entries.get_mut(&number).is_some_and(|entry| !std::mem::replace(&mut entry.is_due, true)) {
@@ -100,7 +101,8 @@ impl SessionPartitions {
         }
     }
 
-    /// Watches a partition that is about to be read. The returned waker makes the partition due again.
+    /// Subscribes to new records in a partition that is about to be read. Also returns a waker with which the
+    /// partition's driver can queue the partition for another read.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<DataWaker> {
         let number = *self.numbers.get(&at)?;
         self.waiter.watch(replicas, at, number);
@@ -117,7 +119,7 @@ impl SessionPartitions {
     /// Completes when a partition may have become due, or at the deadline.
     pub async fn wait(&self, deadline: Instant) {
         let until = self.timers.first().map_or(deadline, |(when, _)| deadline.min(*when));
-        // The caller treats a wake-up and the deadline alike.
+        // Ignore whether the timeout fired, because the caller does the same after a wake-up as after a timeout.
         let _ = tokio::time::timeout_at(until, self.waiter.woken()).await;
     }
 

@@ -26,7 +26,7 @@ pub struct Sessions<P> {
 #[derive(Default)]
 struct AllSessions<P> {
     by_member: HashMap<Member, Session<P>>,
-    /// The number of sessions of each group that has any.
+    /// The number of sessions per group. Groups without sessions have no entry.
     counts: HashMap<Str, usize>,
     last_id: u64,
 }
@@ -35,7 +35,7 @@ struct Session<P> {
     id: u64,
     /// Only this principal may continue, replace or end the session.
     owner: Principal,
-    /// The epoch of the member's next request.
+    /// The session epoch that the member's next request must have.
     epoch: i32,
     partitions: P,
     /// The group's limits as of the member's last request, needed to release its records when the session ends.
@@ -88,8 +88,8 @@ impl<P: Default> Sessions<P> {
         self.all.lock().by_member.get(member).filter(|session| session.owner == *principal).map(|session| session.id)
     }
 
-    /// Ends the member's session and returns its limits. Returns `None` if the member has no session, or if `id` is
-    /// given and does not match.
+    /// Ends the member's session, and returns the group's [`Limits`] that the session stored. Returns `None` if the
+    /// member has no session, or if `id` is given and is not the session's ID.
     pub fn remove(&self, member: &Member, id: Option<u64>) -> Option<Limits> {
         let mut all = self.all.lock();
         let session = all.by_member.get(member)?;
@@ -101,7 +101,7 @@ impl<P: Default> Sessions<P> {
             _ => drop(all.counts.remove(&member.group)),
         }
         let session = all.by_member.remove(member);
-        // Unlock first, because dropping the partitions takes the locks of their replicas.
+        // Unlock before `session` is dropped, because dropping its partitions takes the locks of their replicas.
         drop(all);
         session.map(|session| session.limits)
     }

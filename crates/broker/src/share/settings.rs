@@ -8,7 +8,7 @@ use raftsman_types::TopicId;
 
 use crate::config::ShareConfig;
 
-/// The settings of one share group, from the group itself or the broker.
+/// The effective settings of one share group: the group's own configs, with the broker's configs as defaults.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ShareGroupSettings {
     pub limits: Limits,
@@ -46,8 +46,8 @@ impl ShareGroupSettings {
         }
     }
 
-    /// Returns the delivery delay and key order that apply to a group in a topic. Each read looks them up again, so
-    /// that a long-polling fetch does not reapply outdated settings.
+    /// Returns the delivery delay and per-key ordering that apply to a group in a topic. Call this for each read, so
+    /// that a long-polling fetch does not use outdated settings.
     pub fn rules(image: &MetadataImage, group: &str, topic: TopicId) -> DeliveryRules {
         let delay_ms = image.topic(topic).and_then(|topic| image.delivery_delay_ms(topic));
         DeliveryRules { delay_ms, is_ordered: is_ordered(image, group) }

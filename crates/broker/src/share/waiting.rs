@@ -13,11 +13,12 @@ use super::{Driver, Inner, ShareGroupSettings, ShareService};
 
 /// The maximum number of waiting records in all share partitions on a broker. Each record takes up to about 500 bytes.
 const MAX_WAITING_PER_BROKER: i64 = 250_000;
-/// A share partition may have this many waiting records even if others have used up the budget.
+/// A share partition may always have this many waiting records, even if other partitions have used up
+/// [`MAX_WAITING_PER_BROKER`].
 const MIN_WAITING_PER_PARTITION: i64 = 100;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A share partition's part of the broker's budget for waiting records. Dropping it returns that part.
+/// A share partition's usage of the broker-wide budget for waiting records. The usage is released on drop.
 pub(super) struct WaitingBudget {
     total: Arc<AtomicI64>,
     own: i64,
@@ -35,7 +36,7 @@ impl WaitingBudget {
         }
     }
 
-    /// How many records of this share partition may wait.
+    /// The maximum number of waiting records for this share partition, given what the other partitions use.
     pub fn limit(&self) -> i64 {
         (self.own + MAX_WAITING_PER_BROKER - self.total.load(Ordering::Relaxed)).max(MIN_WAITING_PER_PARTITION)
     }
@@ -48,7 +49,8 @@ impl Drop for WaitingBudget {
 }
 
 impl ShareService {
-    /// The waiting records of a share partition, or `None` if this broker has not loaded it as its leader.
+    /// Summarizes a share partition's waiting records. Returns `None` unless this broker leads and has loaded the
+    /// partition.
     pub fn waiting(&self, group: &Str, at: TopicIdPartition) -> Option<WaitingSummary> {
         let driver = Arc::clone(self.0.slots.lock().by_group.get(group)?.get(&at)?.driver.get()?);
         driver.waiting()
@@ -66,10 +68,10 @@ impl ShareService {
         self.0.shared.removed.get()
     }
 
-    /// Drops the waiting records that retention, an offset reset or the group's deletion has made obsolete, and unloads
-    /// idle share partitions. Also shortens running backoffs if the group's backoff setting was lowered. This runs
-    /// periodically, because no fetch reads a share partition that has no members or is at its limit of waiting
-    /// records.
+    /// Runs the periodic cleanup. Drops the waiting records that retention, an offset reset or the group's deletion has
+    /// made obsolete. Shortens running backoffs if the group's backoff setting was lowered. Unloads idle share
+    /// partitions. Fetches cannot do this work, because they do not read a share partition that has no members or is at
+    /// its limit of waiting records.
     pub(crate) async fn check(&self, now: Instant) {
         for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {
             let image = self.0.shared.dead_letters.peers.image();

@@ -15,7 +15,7 @@ use super::otlp::{Point, decode};
 
 /// Kafka's `telemetry.max.bytes`.
 pub const MAX_REPORT_BYTES: usize = 1 << 20;
-/// How often a client polls for its subscription while no subscription matches the client.
+/// How often a client repeats GetTelemetrySubscriptions while no subscription matches the client.
 const UNWANTED_INTERVAL: Duration = Duration::from_secs(300);
 /// The maximum number of clients whose reports are kept. The oldest report is evicted first.
 const MAX_CLIENTS: usize = 1_000;
@@ -37,8 +37,8 @@ pub struct ReportingClient {
 
 impl ReportingClient {
     /// Returns the instance ID to assign to a new client. librdkafka gets the zero ID until a subscription matches,
-    /// because it prints a line to standard error for a real ID. Other clients always get a real ID, which the Java
-    /// client requires.
+    /// because librdkafka prints a line to standard error when it gets a nonzero ID. All other clients get a nonzero
+    /// ID, which the Java client requires.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
         let is_librdkafka = self.software_name.starts_with("confluent-kafka-")
             || [&self.software_name, &self.software_version].iter().any(|text| text.contains("rdkafka"));
@@ -52,8 +52,8 @@ pub struct Subscription {
     /// The subscription ID, which changes with the requested metrics and the interval.
     pub id: i32,
     pub interval: Duration,
-    /// Prefixes of the wanted names. The list is empty if nothing is wanted; one empty prefix
-    /// matches all metrics.
+    /// The name prefixes of the metrics to push. An empty list means no metrics, and a single empty prefix means all
+    /// metrics.
     pub metrics: Vec<Arc<str>>,
 }
 
@@ -87,7 +87,7 @@ impl Subscription {
     }
 }
 
-/// The last report of a client.
+/// The metrics that a client pushed most recently.
 #[derive(Debug, Clone)]
 pub struct Reports {
     pub client_id: Arc<str>,

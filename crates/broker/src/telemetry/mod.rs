@@ -1,5 +1,4 @@
-//! Client telemetry (KIP-714): which metrics a client should send, and the last values that each
-//! has sent, for `/metrics`.
+//! Client telemetry (KIP-714). Tells each client which metrics to push, and keeps its latest values for `/metrics`.
 //!
 //! Reading order: [`clients`], [`otlp`].
 

@@ -17,7 +17,7 @@ use raftsman_replica::{
 /// One log that stands in for all partitions. The test controls commits and failures.
 pub struct FakeLog {
     inner: Mutex<Inner>,
-    /// The high watermark. `Err` fails all waits for commits.
+    /// The high watermark, or an error with which every wait for a commit fails.
     committed: watch::Sender<Result<Offset, AppendError>>,
 }
 
@@ -163,7 +163,7 @@ impl CoordinatorLog for FakeLog {
     ) -> Result<Fetched, FetchError> {
         let high_watermark = self.high_watermark();
         let inner = self.inner.lock();
-        // One batch at a time, so that every load takes several reads.
+        // Return one batch per read, so that loading a shard takes several reads.
         let found = inner.batches.iter().position(|(base, _)| *base >= from).filter(|_| from < high_watermark);
         let chunks: raftsman_records::Chunks = found.map(|index| inner.batches[index].1.clone()).into_iter().collect();
         let next = found.and_then(|index| inner.batches.get(index + 1)).map_or(inner.end, |(base, _)| *base);

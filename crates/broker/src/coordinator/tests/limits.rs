@@ -12,7 +12,8 @@ fn limit_to(bytes: usize) -> MetadataRecord {
     MetadataRecord::SetConfig { resource, key: "max.message.bytes".into(), value: Some(bytes.to_string().into()) }
 }
 
-/// The only member of the group `m` joins, and sends itself an assignment of this size.
+/// Joins group `m` as its only member, and sends a SyncGroup with an assignment of `bytes` bytes. Returns the
+/// SyncGroup's error code and the member ID.
 async fn assign(bench: &Bench, member: &str, generation_id: i32, bytes: usize) -> (ErrorCode, String) {
     let (_, member) = bench.join(member).await;
     let Request::SyncGroup(mut request) = sync(&member) else { panic!("another request") };
@@ -38,7 +39,7 @@ async fn a_group_may_be_as_large_as_the_topic_allows_now() {
 fn a_step_is_one_append_or_none() {
     let records: Vec<Record> = (0..100).map(stored).collect();
     let encode = |records: &[Record], batch| batches::encode(records, None, WallTime(5), Limits { batch, ..LIMITS });
-    // The three limits yield one uncompressed batch, one compressed batch, and several batches.
+    // In this order, the size limits yield one uncompressed batch, one compressed batch, and several batches.
     for (limit, is_one_batch) in [(20_000, true), (2_000, true), (200, false)] {
         let [append] = &encode(&records, limit).unwrap()[..] else { panic!("several appends") };
         let (log, mut rest) = (FakeLog::default(), append.clone());

@@ -46,7 +46,7 @@ struct Bench {
     image: Arc<MetadataImage>,
 }
 
-/// Calls never get a result, so no topic is created.
+/// Returns a call sender whose calls never complete, so the coordinator never creates a topic.
 fn no_responses() -> Arc<super::runtime::CallSender<Groups>> {
     Arc::new(|_, _| std::future::pending().boxed())
 }
@@ -105,7 +105,7 @@ impl Bench {
         ErrorCode::from_code(reply.topics[0].partitions[0].error_code)
     }
 
-    /// The committed offset, or the group's error.
+    /// Fetches the committed offset of group `g`, which is -1 if the group has none.
     async fn fetch(&self) -> Result<i64, ErrorCode> {
         let Reply::OffsetFetch(reply) = self.ask(&fetch_all()).await else { panic!("another reply") };
         match ErrorCode::from_code(reply.error_code) {
@@ -133,7 +133,7 @@ fn partition_of(topic_id: TopicId) -> MetadataRecord {
     MetadataRecord::CreatePartition { topic_id, partition: 0, state: Arc::new(state) }
 }
 
-/// The offsets partition moves, and its leader epoch rises by one.
+/// Returns a record that moves the offsets partition to `leader` and increments its leader epoch.
 fn moved_to(leader: BrokerId) -> MetadataRecord {
     MetadataRecord::ChangePartition(PartitionChange {
         topic_id: OFFSETS,
@@ -460,8 +460,8 @@ async fn deleted_topics_take_their_offsets_along() {
     assert_eq!(bench.fetch().await, Ok(-1), "another topic has the name now");
 }
 
-/// Replicas get metadata before the coordinator, so a stale shard can exist while this broker leads again, after
-/// another leader has committed offsets.
+/// The replica manager gets new metadata before the coordinator does. So the shard from leader epoch 1 may still exist
+/// when this broker leads again in epoch 3. That shard lacks the offsets that were committed in epoch 2.
 #[tokio::test]
 async fn a_shard_with_a_stale_leader_epoch_writes_nothing() {
     let mut bench = Bench::new(FakeLog::default());

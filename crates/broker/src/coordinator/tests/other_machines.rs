@@ -11,7 +11,7 @@ use super::*;
 use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 
-/// Leads the only partition of the test machine's topic. Every call to another broker returns 7.
+/// Starts a runtime that leads the only partition of `M::TOPIC`. Every call to another broker returns 7.
 fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
@@ -85,7 +85,7 @@ async fn records_of_a_transaction_name_its_producer() {
     runtime.shutdown();
 }
 
-/// A state machine that replies whether a panic would be contained.
+/// A state machine whose reply says whether the request ran inside `contain`, which catches panics.
 #[derive(Debug)]
 struct Probe;
 

@@ -1,4 +1,4 @@
-//! Logs that Kafka has written.
+//! Tests of loading and pruning coordinator logs that Kafka has written.
 
 use raftsman_coordinator::share_state::{self, Key, ShareState, StateBatch, Update, Value};
 use raftsman_metadata::ConfigResource;
@@ -23,7 +23,7 @@ fn kafkas_log() -> Arc<FakeLog> {
     log
 }
 
-/// Loads the log as the only partition of the share groups' states.
+/// Starts a share coordinator that loads `log` as the only partition of `__share_group_state`.
 async fn lead(log: &Arc<FakeLog>, cleanup_policy: &str) -> Arc<Runtime<ShareState>> {
     let shell = Shell::<ShareState>::Running(Handle::current(), Arc::new(|_, call| match call {}));
     let response_timeout = Duration::from_secs(60);
