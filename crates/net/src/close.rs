@@ -1,7 +1,7 @@
 use std::borrow::Cow;
 
-/// An error that makes the server close the connection instead of responding. As in Kafka, examples are a failed
-/// Produce request with acks=0 and a malformed request.
+/// An error that makes the server close the connection instead of responding. As in Kafka, this happens for a malformed
+/// request and for a failed Produce request with acks=0, among others.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{reason}")]
 pub struct CloseReason {

@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Threads, sizes and limits of connections. Every limit is on by default (`docs/limits.md`).
 #[derive(Debug, Clone)]
 pub struct NetworkConfig {
-    /// `num.network.threads`: single-threaded runtimes that own connections and run their requests.
+    /// `num.network.threads`: the number of threads that serve connections. Each runs a single-threaded runtime.
     pub num_network_threads: usize,
     /// `socket.request.max.bytes`: the maximum size of a request frame.
     pub socket_request_max_bytes: usize,
@@ -14,8 +14,8 @@ pub struct NetworkConfig {
     pub queued_max_bytes: usize,
     /// The maximum number of requests per connection that have been received but have no response yet.
     pub max_in_flight_requests: usize,
-    /// `max.connections`, for all listeners together. When it is reached, clients wait in the
-    /// socket's queue. Other brokers can still connect to the inter-broker listener.
+    /// `max.connections`, for all listeners together. At the limit, new clients wait in the accept queue. Other brokers
+    /// can still connect to the inter-broker listener.
     pub max_connections: usize,
     /// The number of connections on the inter-broker listener that are reserved for brokers, in addition to
     /// `max_connections`.
@@ -25,20 +25,21 @@ pub struct NetworkConfig {
     pub max_connections_per_ip: usize,
     /// `max.connections.per.ip.overrides`, with resolved host names.
     pub max_connections_per_ip_overrides: HashMap<IpAddr, usize>,
-    /// `max.connection.creation.rate`: connections accepted per second. Further clients wait in the
-    /// socket's queue.
+    /// `max.connection.creation.rate`: the maximum number of connections accepted per second. Further clients wait in
+    /// the accept queue.
     pub max_connection_creation_rate: u32,
     /// Additional limits for individual listeners, by lowercase listener name.
     pub listeners: HashMap<String, LimitsOfListener>,
     /// `connections.max.idle.ms`.
     pub connections_max_idle: Duration,
-    /// The timeout for a connection's first request, extended by one second for every 64 KiB received. Also the timeout
-    /// for the TLS handshake and authentication together.
+    /// The timeout for a connection's first request, extended by one second for every 64 KiB received. The TLS
+    /// handshake and authentication together must also finish within this time.
     pub first_request_timeout: Duration,
     /// The maximum number of connections per broker listener that have not completed TLS and authentication.
     pub max_pending_authentications: usize,
-    /// The timeout for receiving each 512 KiB of a frame. While the request memory budget is exhausted, a sender
-    /// instead gets a third of this time plus one second per MiB received, so that slow senders do not hold the budget.
+    /// The timeout for receiving each 512 KiB of a request frame. A stricter timeout applies while the request memory
+    /// budget is exhausted, so that slow senders do not hold the memory. The whole frame must then arrive within a
+    /// third of this time, plus one second per MiB received.
     pub frame_timeout: Duration,
     /// How long another broker may send nothing before its gRPC connection is closed.
     pub grpc_silence_limit: Duration,

@@ -12,7 +12,7 @@ use crate::{CloseReason, Reservation, ResponseBudget};
 
 /// Length of the shortest request header.
 pub(crate) const MIN_HEADER_BYTES: usize = 8;
-/// The response budget of a dispatcher that serves no fetches.
+/// The size of the [`ResponseBudget`] for a [`Dispatcher`] that does not provide its own, because it serves no fetches.
 const DEFAULT_RESPONSE_BYTES: usize = 64 << 20;
 
 /// The other end of an accepted connection.
@@ -47,7 +47,7 @@ pub struct Reply {
     pub frame: Option<Frame>,
     /// The throttle time of a client that has exceeded a quota. The connection starts no new request during this time.
     pub throttle: Duration,
-    /// The response's reservation in the memory budget. It covers the frame until the frame moves to the connection's
+    /// The response's reservation in the [`ResponseBudget`]. It is dropped when the frame moves to the connection's
     /// output queue, which has its own reservation.
     pub memory: Option<Reservation>,
 }
@@ -64,7 +64,8 @@ pub type ResponseFuture = Pin<Box<dyn Future<Output = Result<Reply, CloseReason>
 /// A request that has been dispatched but not started. Its future does nothing before the first poll.
 pub struct Dispatched {
     pub response: ResponseFuture,
-    /// Whether the request may start while earlier requests with this flag are incomplete.
+    /// Whether the request may start before earlier requests are complete, provided that those also have `overlaps`
+    /// set. Produce requests use this to wait for replication concurrently.
     pub overlaps: bool,
 }
 
@@ -74,7 +75,7 @@ impl Dispatched {
         Dispatched { response: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
     }
 
-    /// A pipeline entry that closes the connection.
+    /// Creates a pseudo-request that closes the connection once the earlier requests are complete.
     pub(crate) fn closes(close: CloseReason) -> Dispatched {
         Dispatched { response: Box::pin(std::future::ready(Err(close))), overlaps: false }
     }
@@ -91,7 +92,7 @@ impl Dispatched {
 
 /// Routes requests to their handlers. Implemented by the broker's API registry, and by this crate's tests.
 pub trait Dispatcher: Send + Sync {
-    /// Counts a new connection against the quota of its address.
+    /// Charges a new connection to the `connection_creation_rate` quota of its IP address.
     ///
     /// # Errors
     /// The address is over its quota, and the connection was not counted. The error is the throttle time, after which
@@ -105,15 +106,15 @@ pub trait Dispatcher: Send + Sync {
         ResponseBudget::new(DEFAULT_RESPONSE_BYTES)
     }
 
-    /// Prepares for the requests of a new connection.
+    /// Creates the dispatcher for the requests of a new connection.
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher>;
 }
 
 /// Turns the frames of one connection into requests, and holds the state of that connection.
 pub trait ConnectionDispatcher: Send {
     /// Parses the header of a frame, given without its length prefix, and prepares the request. `caller` is the sender,
-    /// with no client ID set yet. Implementations must change only this connection's state, because a panic here closes
-    /// the connection but does not stop the process.
+    /// with no client ID set yet. A panic in this method closes the connection but does not stop the process.
+    /// Implementations must therefore change no state outside this connection.
     ///
     /// # Errors
     /// [`CloseReason`] if the frame is not a request that this broker serves.
@@ -127,8 +128,8 @@ pub trait ConnectionDispatcher: Send {
         self.dispatch(frame, caller)
     }
 
-    /// Whether the next request may be read before earlier requests are complete. Returns false if an earlier request
-    /// is likely to be throttled, because later requests would then run too early or wait in memory.
+    /// Whether the next request may be read before earlier requests are complete. Return false if an earlier request is
+    /// likely to be throttled. A request that is read ahead would then either escape the throttle or wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
     }

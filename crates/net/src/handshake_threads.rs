@@ -11,8 +11,8 @@ use crate::platform::lower_priority;
 use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
-/// The maximum sleep after a handshake step. A thread yields its CPU by sleeping for as long as the step took. The
-/// sleep is capped because a longer step probably means that the thread was preempted, not that it was busy.
+/// The maximum sleep after one poll of a handshake (see [`with_rests`]). A thread normally sleeps for as long as the
+/// poll took. A longer poll probably means that the thread was preempted rather than busy, so the sleep is capped.
 const MAX_REST: Duration = Duration::from_millis(2);
 /// The niceness of the listeners' handshake threads. When the CPUs are busy, such a thread gets a third of the CPU time
 /// of a normal thread.
@@ -22,8 +22,9 @@ const LISTENERS_NICENESS: i32 = 5;
 /// health probe does not wait behind thousands of clients.
 pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
 
-/// A thread pool for handshakes. A handshake takes about a millisecond of CPU time, which must not delay requests or
-/// Raft votes. There is one thread per two CPUs, busy at most half of the time. The threads start on first use.
+/// A thread pool for TLS handshakes and password checks. A handshake takes about a millisecond of CPU time, and must
+/// not delay requests or Raft votes. The pool has one thread per two CPUs, and each thread is busy at most half of the
+/// time. The threads start on first use.
 pub(crate) struct HandshakeThreads {
     runtime: Mutex<Option<Runtime>>,
     niceness: i32,
@@ -39,7 +40,8 @@ impl HandshakeThreads {
         HandshakeThreads { runtime: Mutex::new(None), niceness: LISTENERS_NICENESS }
     }
 
-    /// Runs `work` until it completes or the future is dropped. Sockets stay registered with their original runtime.
+    /// Runs `work` on the pool. Dropping the returned future cancels the work. Sockets that `work` uses stay registered
+    /// with their original runtime.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl Future<Output = io::Result<T>> + Send + 'static,
@@ -50,7 +52,7 @@ impl HandshakeThreads {
         ended.unwrap_or_else(|| Err(io::Error::other("the threads for handshakes have ended")))
     }
 
-    /// Waits until the currently queued work has been polled.
+    /// Waits until the pool has polled all work that is queued now.
     pub(crate) async fn catch_up(&self) {
         let started = self.runtime.lock().as_ref().map(|runtime| runtime.spawn(async {}));
         if let Some(turn) = started {
@@ -59,7 +61,7 @@ impl HandshakeThreads {
         }
     }
 
-    /// Blocks all threads until the result is dropped.
+    /// Blocks all threads of the pool until the returned senders are dropped.
     #[cfg(test)]
     pub(crate) fn occupy(&self) -> Vec<std::sync::mpsc::Sender<()>> {
         let handle = self.handle().expect("the threads start");
@@ -84,9 +86,9 @@ impl HandshakeThreads {
     }
 }
 
-/// Runs `work` while limiting this thread to about half a CPU: after each poll, the thread pauses for as long as the
-/// poll took. A thread that never sleeps keeps its CPU for milliseconds whatever its priority, which delays any request
-/// thread that wakes on that CPU.
+/// Runs `work` while limiting this thread to about half a CPU: after each poll, the thread sleeps for as long as the
+/// poll took. A low priority alone is not enough. A thread that never sleeps keeps its CPU for milliseconds, which
+/// delays any network thread that wakes on that CPU.
 async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     thread_local!(static RESTS_UNTIL: Cell<Instant> = Cell::new(Instant::now()));
     let mut work = pin!(work);

@@ -7,21 +7,21 @@ use tokio::sync::watch;
 use crate::provisional::ProvisionalAuth;
 use crate::sasl::SaslServer;
 
-/// What a listener requires before its protocol begins: first TLS, then SASL. The default is
-/// PLAINTEXT.
+/// The security that a listener requires before it serves requests: first TLS, then SASL. The default requires neither
+/// (PLAINTEXT).
 #[derive(Debug, Clone, Default)]
 pub struct ListenerSecurity {
     pub tls: Option<Arc<ServerTls>>,
     pub sasl: Option<Arc<SaslServer>>,
-    /// A weaker protocol that is also accepted while a running cluster is being secured.
+    /// A weaker security protocol that the listener also accepts while its clients migrate to TLS or SASL.
     pub previous: Option<PreviousProtocol>,
-    /// The principal to use instead of the anonymous one for clients that do not authenticate.
+    /// The principal for clients that do not authenticate. `None` means `User:ANONYMOUS`.
     pub principal: Option<Principal>,
-    /// Whether the node has loaded the current users. Authentication waits until this is true, so that no user is
-    /// rejected because of stale metadata.
+    /// Becomes true once the node has loaded the current user credentials from the metadata. SASL authentication waits
+    /// for that, so that no user is rejected because of stale metadata.
     pub knows_users: Option<watch::Receiver<bool>>,
-    /// Allows authentication against stored credentials during startup. Set only on a controller's listener, whose
-    /// connections cannot wait for current metadata.
+    /// Lets a starting controller authenticate peers against the possibly stale credentials on its disk. Set only on
+    /// the controller listener, because the controller needs connections in order to get current metadata.
     pub provisional: Option<ProvisionalAuth>,
 }
 

@@ -1,9 +1,9 @@
-//! Tells a slow HTTP/2 connection from a dead one: every byte that arrives is a sign of life.
+//! Distinguishes a slow HTTP/2 connection from a dead one. Any received byte shows that the peer is alive.
 //!
-//! A ping timeout cannot do that, because pings queue behind data, which takes seconds for a large record on a slow
-//! link. Pings are used only to make an idle peer send something. During a long transfer, the receiver sends empty
-//! frames, called receipts, so that the sender knows that the receiver is alive. TCP acknowledgements would not prove
-//! that, because a proxy or the kernel of a frozen process sends them too.
+//! A ping timeout cannot make that distinction. Pings queue behind data, and a large record takes seconds on a slow
+//! link. Pings are therefore used only to make an idle peer send something. During a long transfer, the receiver sends
+//! empty frames, called receipts, to show the sender that it is alive. TCP acknowledgements would not show that,
+//! because a proxy or the kernel of a frozen process sends them too.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -19,7 +19,7 @@ pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The HTTP/2 keep-alive timeout, set so high that it is effectively off. [`Liveness`] detects dead peers instead.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How often a node that is only receiving sends a [`RECEIPT`] to show that it is alive. The interval is longer than
-/// the default broker heartbeat interval, so that heartbeats, which get a response anyway, cause no receipts.
+/// the default broker heartbeat interval. Heartbeats therefore cause no receipts, since their responses suffice.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
 /// The frame that shows a sending peer that this process is alive. It is empty and has an unassigned type, which every
 /// HTTP/2 implementation ignores (RFC 9113, section 5.5).
@@ -27,8 +27,9 @@ const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
 /// The maximum number of bytes that are buffered before the HTTP/2 library reads them.
 const MAX_READ_AHEAD: usize = 1 << 20;
 
-/// Returns the ping interval for a connection that fails after `silence_limit` without incoming bytes. Each ping wakes
-/// both nodes, so with a long limit the ping is sent only two seconds before the limit expires.
+/// Returns the ping interval for a connection that fails after `silence_limit` without incoming bytes. The ping is sent
+/// as late as possible, two seconds before the limit, because each ping wakes both nodes. The interval is at least
+/// `PING_INTERVAL`.
 pub fn ping_interval(silence_limit: Duration) -> Duration {
     silence_limit.saturating_sub(Duration::from_secs(2)).max(PING_INTERVAL)
 }
@@ -36,16 +37,16 @@ pub fn ping_interval(silence_limit: Duration) -> Duration {
 /// Wraps the socket of an HTTP/2 connection to detect a dead peer: reads and writes fail once nothing has arrived for
 /// the silence limit. The HTTP/2 library must be configured to ping every [`ping_interval`].
 ///
-/// Receipts are written when the socket is flushed. The `h2` crate does that after each read, and
-/// only between two frames.
+/// The empty `RECEIPT` frames are written only when the socket is flushed. The `h2` crate flushes after each read, and
+/// never in the middle of a frame.
 pub struct Liveness<S> {
     socket: S,
     silence_limit: Duration,
     last_read: Instant,
     last_write: Instant,
     timer: Pin<Box<Sleep>>,
-    /// Whether the timer is waiting for a ping response. The wait starts when this side finds the connection idle, so
-    /// that a pause of this process does not count as the peer's silence.
+    /// Whether the timer is waiting for a ping response. This wait starts only when this process notices that the
+    /// connection is idle. So if this process was paused, the peer still gets time to respond.
     awaits_response: bool,
     read_ahead: BytesMut,
     /// The unwritten remainder of a [`RECEIPT`] frame.
@@ -53,8 +54,8 @@ pub struct Liveness<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
-    /// Wraps a socket that fails after `silence_limit` without incoming bytes. The limit includes the
-    /// [`ping_interval`].
+    /// Wraps a socket, so that reads and writes fail after `silence_limit` without incoming bytes. That time includes
+    /// the [`ping_interval`] before the ping is sent.
     pub fn new(socket: S, silence_limit: Duration) -> Liveness<S> {
         let now = Instant::now();
         Liveness {
@@ -97,8 +98,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
         }
     }
 
-    /// Reads ahead to check whether the peer is still sending. The HTTP/2 library stops reading while it cannot write a
-    /// ping response, which would make a live peer look silent.
+    /// Reads available bytes into `read_ahead`, to check whether the peer is still sending. The HTTP/2 library stops
+    /// reading while it cannot write a ping response. Without this read, a live peer would then look silent.
     fn read_waiting_bytes(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let mut chunk = [0; 4096];
         while self.read_ahead.len() < MAX_READ_AHEAD {
@@ -200,7 +201,7 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(1);
     const LARGE_BYTES: usize = 250_000;
 
-    /// Carries 100 KB a second.
+    /// Copies bytes from `from` to `to` at 100 KB per second.
     async fn carry_slowly(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
         let mut chunk = vec![0; 5000];
         while let length @ 1.. = from.read(&mut chunk).await? {
@@ -210,7 +211,7 @@ mod tests {
         to.shutdown().await
     }
 
-    /// The two ends of a slow link that buffers this many bytes.
+    /// Returns the two ends of a slow link with buffers of `buffer_bytes`.
     fn slow_link(buffer_bytes: usize) -> (DuplexStream, DuplexStream) {
         let ((one, near), (far, other)) = (duplex(buffer_bytes), duplex(buffer_bytes));
         let (near, far) = (tokio::io::split(near), tokio::io::split(far));
@@ -231,7 +232,8 @@ mod tests {
         length
     }
 
-    /// Sends a large request and gets a large response. Each takes longer than both silence limits.
+    /// Sends a large request and gets a large response. Each transfer takes longer than the silence limits of the
+    /// client and the server.
     async fn exchange(buffer_bytes: usize) {
         let (client, server) = slow_link(buffer_bytes);
         let service = service_fn(|request: Request<hyper::body::Incoming>| async {
@@ -250,7 +252,8 @@ mod tests {
 
     #[tokio::test]
     async fn large_messages_cross_a_slow_link_in_both_directions() {
-        // With small buffers the sender's writes block; with large ones it sees no progress at all.
+        // With small buffers, the sender's writes block. With large buffers, the writes complete immediately, and only
+        // receipts show the sender that the receiver is alive.
         tokio::join!(exchange(10_000), exchange(2 * LARGE_BYTES));
     }
 

@@ -24,8 +24,8 @@ impl SharedLogLimiter {
     }
 }
 
-/// Logs a failed TLS handshake or authentication with a live node. Rate limited, because nodes retry many times a
-/// second.
+/// Logs that the TLS handshake or authentication failed on an outgoing connection. Rate limited, because nodes retry
+/// many times a second.
 pub(crate) fn log_failed_dial(address: &str, why: &dyn Display) {
     static RATE: SharedLogLimiter = SharedLogLimiter::new(3);
     if let Some(skipped) = RATE.admit() {

@@ -28,7 +28,7 @@ pub struct ListenerMetrics {
     /// Re-authentications (KIP-368), which `authentications` and `failed_authentications` do not include.
     pub reauthentications: Counter,
     pub failed_reauthentications: Counter,
-    /// TLS handshakes that either side rejected, and plaintext on a TLS port.
+    /// TLS handshakes that the client or the server rejected. Includes plaintext connections to a TLS port.
     pub failed_handshakes: Counter,
     of_previous_protocol: AtomicU64,
 }
@@ -52,7 +52,7 @@ impl NetworkMetrics {
         NetworkMetrics { requests, listeners: Mutex::default() }
     }
 
-    /// The memory that requests in progress use.
+    /// The bytes of memory used by the requests that are being received or handled.
     pub fn request_bytes(&self) -> usize {
         self.requests.used()
     }
@@ -83,7 +83,7 @@ impl Drop for OpenConnection {
     }
 }
 
-/// Counts a connection as one that uses its listener's previous protocol, until it is dropped.
+/// A guard that counts a connection in [`ListenerMetrics::open_with_previous_protocol`] until the guard is dropped.
 pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
 
 impl OfPreviousProtocol {

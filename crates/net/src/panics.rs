@@ -1,8 +1,8 @@
-//! Lets code that only reads survive its own panics.
+//! Catches panics in read-only code, so that they do not end the process.
 //!
-//! A panic ends the process, because it may have left replicated state half changed. Code that changes no such state,
-//! and holds no lock for writing it, can run in [`contain`] instead. The panic hook calls [`containing`] to decide
-//! whether to end the process.
+//! A panic normally ends the process, because it may have left replicated state half changed. Code may run in
+//! [`contain`] if it neither changes replicated state nor holds a write lock on it. The panic hook calls [`containing`]
+//! to decide whether to end the process.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -41,7 +41,7 @@ pub fn contain<T>(what: &'static str, work: impl FnOnce() -> T) -> Result<T, Pan
     done.map_err(|_| Panicked(what))
 }
 
-/// Like [`contain`], for each poll of a future. Tasks that the future spawns are not contained.
+/// Runs each poll of a future inside [`contain`]. Panics in tasks that the future spawns are not caught.
 ///
 /// # Errors
 /// The future panicked.

@@ -14,7 +14,7 @@ pub(crate) fn lower_priority(niceness: i32) {
 #[cfg(target_os = "linux")]
 pub(crate) fn unacknowledged_bytes(socket: &tokio::net::TcpStream) -> Option<i32> {
     const SIOCOUTQ: rustix::ioctl::Opcode = 0x5411;
-    // SAFETY: this request writes one `int`.
+    // SAFETY: the `SIOCOUTQ` ioctl writes exactly one `int`, for which the `Getter` provides an `i32`.
     #[expect(unsafe_code, reason = "there is no safe binding of this call")]
     unsafe { rustix::ioctl::ioctl(socket, rustix::ioctl::Getter::<SIOCOUTQ, i32>::new()) }.ok()
 }

@@ -1,11 +1,12 @@
 //! The memory for responses that clients have not read yet.
 //!
 //! A fetch reserves memory before it reads records. The connection releases that memory as it writes the records to the
-//! socket. The less memory is free, the less a response may reserve, so slow clients get equal, small responses. If
-//! nothing is free, fetches wait in order of arrival, and connections whose clients read nothing are closed.
+//! socket. The amount that one response may reserve, called its share, shrinks as the budget fills up. Slow clients
+//! therefore get equal, small responses. If no memory is free, fetches wait in order of arrival, and connections whose
+//! clients read nothing are closed.
 //!
-//! A batch that is larger than what one response may reserve is sent only while a quarter of the budget stays free.
-//! Such fetches wait in a separate queue, so consumers of large batches do not hold up those of small ones.
+//! A batch that exceeds the response's share is sent only if a quarter of the budget stays free. Fetches of such
+//! batches wait in a separate queue, so that they do not delay consumers of small batches.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -35,7 +36,8 @@ pub struct ResponseBudget {
 #[derive(Debug, Default)]
 struct Queue {
     waiting: AtomicUsize,
-    /// Held by the first waiter. Tokio's mutex is fair, so it keeps the others in order.
+    /// Held by the fetch at the head of the queue. Tokio's mutex is fair, so the other fetches wait in order of
+    /// arrival.
     turn: Mutex<()>,
     released: Notify,
 }
@@ -67,7 +69,7 @@ impl ResponseBudget {
         self.used.load(SeqCst)
     }
 
-    /// Whether fetches are waiting for memory, or would have to.
+    /// Whether fetches are waiting for memory, or the whole budget is in use.
     pub fn is_exhausted(&self) -> bool {
         self.has_waiters() || self.used() >= self.limit
     }
@@ -81,9 +83,9 @@ impl ResponseBudget {
         !self.share_queue.is_empty() || !self.batch_queue.is_empty()
     }
 
-    /// Returns how much one response may reserve while all other responses use `others` bytes. Large responses share
-    /// the first half of the budget. The second half is handed out in hundreds of small parts, so that a few clients
-    /// that never read cannot exhaust it.
+    /// Returns how much one response may reserve while all other responses use `others` bytes. Large reservations come
+    /// only from the first half of the budget. The second half is handed out in hundreds of small parts, so that a few
+    /// clients that never read cannot exhaust the budget.
     fn share(&self, others: usize) -> usize {
         let free = self.limit.saturating_sub(others);
         if free < MIN_SHARE_BYTES {
@@ -92,8 +94,8 @@ impl ResponseBudget {
         ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
-    /// Whether a response's first batch may be sent although it exceeds the response's share of the budget. A batch of
-    /// any size has to be sent eventually (KIP-74), so a huge batch counts as only a quarter of the budget here.
+    /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). A batch of any size
+    /// must be sent eventually (KIP-74). This check therefore caps `bytes` at a quarter of the budget.
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
         self.fits_beyond_share(others, bytes.min(self.limit / 4))
     }
@@ -146,8 +148,8 @@ impl Reservation {
         total <= self.reserved
     }
 
-    /// Accounts for records that were read. Returns false if they exceed what was reserved and the
-    /// budget has no space for them. The caller must then drop them.
+    /// Marks `bytes` of the reservation as filled with records, and grows the reservation if needed. Returns false if
+    /// the budget has no space for the records. The caller must then drop the records.
     #[must_use]
     pub fn fill(&mut self, bytes: usize) -> bool {
         let fits = self.reserve_batch(bytes);
@@ -163,8 +165,8 @@ impl Reservation {
         self.resize(self.filled);
     }
 
-    /// Releases the reserved memory, and then waits in FIFO order for a new share of the budget. If an earlier read or
-    /// batch did not fit, the new share is large enough for it. Cancel safe.
+    /// Releases the reserved memory, and then waits in FIFO order for a new reservation. If an earlier read or batch
+    /// did not fit, the new reservation is large enough for that read or batch. Cancel safe.
     pub async fn wait(&mut self) {
         self.keep(0);
         let budget = self.budget.clone();
@@ -244,7 +246,7 @@ mod tests {
 
     const MIB: usize = 1 << 20;
 
-    /// The response to a fetch of 50 MiB.
+    /// Reserves and fills as much memory as the budget grants to a fetch that wants 50 MiB.
     fn response(budget: &Arc<ResponseBudget>) -> Reservation {
         let mut reservation = budget.reservation();
         let bytes = reservation.reserve(50 * MIB);

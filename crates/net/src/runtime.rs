@@ -17,14 +17,14 @@ pub fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> BoxFuture<'st
     Box::pin(task)
 }
 
-/// A runtime with I/O and timers that runs on the thread that calls [`block_on`].
+/// Returns a builder for a runtime with I/O and timers that runs on the thread that calls [`block_on`].
 pub fn current_thread() -> Builder {
     let mut builder = Builder::new_current_thread();
     builder.enable_all();
     builder
 }
 
-/// A runtime with I/O, timers and its own threads.
+/// Returns a builder for a runtime with I/O, timers and `threads` worker threads.
 pub fn multi_thread(name: &str, threads: usize) -> Builder {
     let mut builder = Builder::new_multi_thread();
     builder.enable_all().thread_name(name).worker_threads(threads);

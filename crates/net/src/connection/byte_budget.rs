@@ -5,9 +5,9 @@ use tokio::sync::Notify;
 
 /// Limits the total memory of the requests that are being received or handled on all connections.
 ///
-/// If the budget is used up, a connection stops reading until something is freed. One [`Charge`] at a time may exceed
-/// the budget, so that its frame can be completed. Otherwise many connections with half a frame each could wait for
-/// each other forever.
+/// If the budget is exhausted, a connection stops reading until memory is freed. One [`Charge`] at a time may exceed
+/// the budget, so that its frame can be completed. Without this exception, connections that each hold half a frame
+/// could deadlock.
 #[derive(Debug)]
 pub struct ByteBudget {
     limit: usize,
@@ -31,7 +31,7 @@ impl ByteBudget {
         self.overdrawn.load(Ordering::Relaxed) || self.used() >= self.limit
     }
 
-    /// Bytes that are charged now.
+    /// The total bytes of all current [`Charge`]s.
     pub fn used(&self) -> usize {
         self.used.load(Ordering::Relaxed)
     }
@@ -83,7 +83,7 @@ impl Charge {
         true
     }
 
-    /// Changes the charge to `bytes` even beyond the budget, for bytes that are already in memory.
+    /// Changes the charge to `bytes`, even if that exceeds the budget. Use this for bytes that are already in memory.
     pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes >= self.bytes {
             self.budget.used.fetch_add(bytes - self.bytes, Ordering::AcqRel);

@@ -11,10 +11,10 @@ use crate::stream::TLS_HANDSHAKE;
 const MIN_READ_BYTES: usize = 1 << 10;
 /// The maximum size of a read while the next frame's length is still unknown.
 const MAX_FIRST_READ_BYTES: usize = 16 << 10;
-/// The maximum buffer that is allocated before a frame's bytes arrive. Within this limit, a connection gets up to twice
-/// the size of the largest frame that it has recently sent.
+/// The maximum buffer size that is allocated before a frame's bytes arrive. Below this cap, a connection may
+/// preallocate twice the size of its largest recent frame.
 const MAX_TRUSTED_BYTES: usize = 1 << 20;
-/// Buffers up to this size are not charged to the budget.
+/// Buffers up to this size are not charged to the [`ByteBudget`].
 const FREE_BYTES: usize = MAX_FIRST_READ_BYTES;
 /// A frame's deadline is renewed each time this many bytes of it have arrived.
 const PROGRESS_BYTES: usize = 512 << 10;
@@ -49,14 +49,15 @@ pub enum FrameError {
     TooShort(i32),
 }
 
-/// Splits a connection's bytes into frames. The buffer grows with the received bytes, never because
-/// of an announced length alone.
+/// Splits a connection's bytes into request frames. The buffer grows as bytes arrive, so a large length prefix alone
+/// cannot cause a large allocation.
 pub(crate) struct FrameReader {
     buffer: BytesMut,
     charge: Charge,
     min_frame: usize,
     max_frame: usize,
-    /// Approximate length of the longest recent frame. Twice as much memory may be allocated in advance.
+    /// The approximate length of the longest recent frame. For the next frame, up to twice this length is allocated
+    /// before the bytes arrive.
     proven: usize,
     pace: Option<Pace>,
     /// Whether the reader is still waiting for its first complete frame.
@@ -74,8 +75,9 @@ struct Pace {
 }
 
 impl FrameReader {
-    /// Creates a reader. `takes_http2` means that the listener also serves gRPC. The reader then waits for the whole
-    /// HTTP/2 preface before reporting it, so that the first request's timeout also covers a partial preface.
+    /// Creates a reader. `takes_http2` means that the listener also serves gRPC. The reader then returns
+    /// [`FrameError::Http2Preface`] only once the whole preface has arrived. A client that stalls within the preface is
+    /// therefore still subject to `first_request_timeout`.
     pub(crate) fn new(budget: &std::sync::Arc<ByteBudget>, max_frame: usize, takes_http2: bool) -> FrameReader {
         let charge = budget.charge();
         FrameReader {
@@ -108,8 +110,8 @@ impl FrameReader {
         if self.buffer.len() < length + 4 {
             return Ok(None);
         }
-        // If nothing follows the frame, take the whole buffer. The frame then owns its memory exclusively, so the log
-        // can write offsets into it without a copy.
+        // If no bytes follow the frame, take the whole buffer. The frame then owns its memory exclusively, so a Produce
+        // request's batches can be assigned their offsets in place, without a copy.
         let frame = match self.buffer.len() == length + 4 {
             true => std::mem::take(&mut self.buffer),
             false => self.buffer.split_to(length + 4),
@@ -158,8 +160,8 @@ impl FrameReader {
                 return false;
             }
             if whole == Some(target) && received <= MAX_TRUSTED_BYTES {
-                // Allocate the exact size. `BytesMut::reserve` may double the capacity, and the log would copy a batch
-                // whose buffer has that much unused space.
+                // Allocate the exact size, because `BytesMut::reserve` may double the capacity. The partition log
+                // copies a produced batch if its buffer has that much unused space.
                 let mut exact = BytesMut::with_capacity(target);
                 exact.extend_from_slice(&self.buffer);
                 self.buffer = exact;
@@ -177,7 +179,7 @@ impl FrameReader {
         (&mut self.buffer, spare)
     }
 
-    /// Notes that bytes have arrived.
+    /// Records that bytes have arrived. Restarts the frame's timeout after every [`PROGRESS_BYTES`].
     pub(crate) fn on_received(&mut self) {
         let now = Instant::now();
         let bytes = self.buffer.len();
@@ -189,8 +191,9 @@ impl FrameReader {
     }
 
     /// Returns the deadline by which the current frame must make progress, so that slow senders do not hold memory.
-    /// `allowance` is the normal timeout. While the budget is exhausted (`spent`), a reader that holds part of the
-    /// budget gets only a third of `allowance` for the whole frame, plus one second per MiB received.
+    /// `allowance` is the normal timeout. `spent` means that the [`ByteBudget`] is exhausted. If so, and this reader's
+    /// buffer is charged to the budget, the whole frame gets only a third of `allowance`, plus one second per MiB
+    /// received.
     pub(crate) fn deadline(&self, allowance: Duration, spent: bool) -> Option<Instant> {
         let pace = self.pace?;
         if spent && self.holds_budget() {
@@ -228,7 +231,7 @@ impl FrameReader {
         self.buffer.capacity() > FREE_BYTES
     }
 
-    /// Extends the deadline by the time for which the server paused reading.
+    /// Extends the current frame's deadline by `waited`, the time for which the server paused reading.
     pub(crate) fn extend_deadline(&mut self, waited: Duration) {
         if let Some(pace) = &mut self.pace {
             pace.began += waited;
@@ -236,7 +239,7 @@ impl FrameReader {
         }
     }
 
-    /// The received bytes that do not belong to a returned frame.
+    /// Returns the buffered bytes that [`FrameReader::next_frame`] has not consumed.
     pub(crate) fn into_rest(self) -> Bytes {
         self.buffer.freeze()
     }

@@ -15,8 +15,8 @@ use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 /// The gRPC services of the inter-broker listener.
 pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::body::Body>, Infallible>;
 
-/// Size of flow-control windows. Replication sends frames of up to 256 KiB for many partitions at
-/// once.
+/// The HTTP/2 flow-control window per stream. It is large because replication sends messages of up to 256 KiB for many
+/// partitions concurrently.
 const WINDOW_BYTES: u32 = 4 << 20;
 const MAX_STREAMS: u32 = 256;
 

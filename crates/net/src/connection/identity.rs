@@ -28,13 +28,15 @@ pub(crate) struct Identity {
     pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
     is_rejection_sent: bool,
-    /// Set if the peer connected to a starting controller whose stored credentials might still have been stale.
+    /// Set if the peer connected while this controller was starting and could check only its possibly stale credentials
+    /// from disk.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
 enum AuthState {
     None,
-    /// The client's first request after ApiVersions shows whether the client uses SASL.
+    /// The listener accepts clients with and without SASL. The first request other than ApiVersions shows which kind
+    /// this client is.
     Optional(Arc<SaslServer>),
     Required(Box<Authenticator>, Arc<SaslServer>),
 }
@@ -69,7 +71,7 @@ impl Identity {
         self.previous = Some(OfPreviousProtocol::count(&self.metrics, &self.peer));
     }
 
-    /// If SASL is optional, records that the client continues without it.
+    /// Records that the client does not use SASL, if the listener allows that. Otherwise does nothing.
     pub(crate) fn skip_optional_authentication(&mut self) {
         if matches!(self.auth, AuthState::Optional(_)) {
             self.auth = AuthState::None;
@@ -86,7 +88,8 @@ impl Identity {
         !matches!(&self.auth, AuthState::Required(authenticator, _) if authenticator.principal().is_none())
     }
 
-    /// The minimum and maximum frame length before authentication.
+    /// The minimum and maximum frame length while the client still has to authenticate, or `None` if the normal limits
+    /// apply.
     pub(super) fn frame_limits(&self) -> Option<(usize, usize)> {
         match &self.auth {
             AuthState::Required(authenticator, _) => authenticator.frame_limits(),
@@ -102,8 +105,8 @@ impl Identity {
         }
     }
 
-    /// After an authentication error response, waits until the client closes or sends more. kafka-python drops a
-    /// response that it reads together with EOF.
+    /// After an authentication error was sent, delays the close until the client closes or sends more, for at most
+    /// [`REJECTION_LINGER`]. kafka-python discards a response if it reads the response and the EOF together.
     pub(super) async fn linger_after_rejection(&mut self, stream: &mut Stream) {
         if !self.is_rejection_sent {
             return;
@@ -111,7 +114,7 @@ impl Identity {
         if let Some(pending) = &self.pending {
             pending.set_silent(true);
         }
-        // The connection is closed whatever the result is.
+        // Ignore the result, because the connection is closed in any case.
         let _ = timeout(REJECTION_LINGER, stream.read(&mut [0; 512])).await;
     }
 

@@ -45,9 +45,9 @@ const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
 /// How often a connection with buffered data checks for an exhausted memory budget, which shortens its timeouts.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
-/// The timeout for starting HTTP/2 or sending the first request, if the connection uses a slot reserved for brokers.
+/// How long a connection in a slot reserved for brokers may take to start HTTP/2 or to send its first request.
 const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
-/// The maximum size of the first Kafka request in a slot reserved for brokers.
+/// The maximum size of the first Kafka request on a connection that uses a slot reserved for brokers.
 const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
 /// The maximum number of read, dispatch and write rounds before a connection yields to the others on its thread.
 const MAX_ROUNDS: usize = 16;
@@ -132,7 +132,7 @@ pub(crate) struct Connection {
     pipeline: Pipeline,
     output: Output,
     identity: Identity,
-    /// Whether a connection in a slot reserved for brokers has sent a request with a broker's client ID.
+    /// Whether a request had a broker's client ID. Checked only if the connection uses a slot reserved for brokers.
     is_from_broker: bool,
     timer: Pin<Box<Sleep>>,
     /// Wakes the connection when request memory is freed. Set only while the memory budget is exhausted.
@@ -140,19 +140,19 @@ pub(crate) struct Connection {
     admission: Admission,
     opened: Instant,
     last_progress: Instant,
-    /// Since when the server has paused reading for backpressure. That time is excluded from the receive timeouts.
+    /// When the server paused reading for backpressure. The pause does not count towards the receive timeouts.
     paused: Option<Instant>,
     ending: Option<Ending>,
 }
 
-/// Whether a request comes from a broker, according to its client ID. Like the HTTP/2 preface, the client ID is no
-/// proof of identity, and only keeps ordinary clients out of the reserved slots.
+/// Whether a request has a broker's client ID. This check only keeps ordinary clients out of the connection slots
+/// reserved for brokers. It is not authentication, because any client can send such an ID.
 fn is_from_broker(frame: &Bytes) -> bool {
     let header = RequestHeader::decode(&mut Reader::new(frame.clone()));
     header.is_ok_and(|header| header.client_id.is_some_and(|name| name.starts_with(BROKER_CLIENT_PREFIX)))
 }
 
-/// A connection that accepts no further request but completes the earlier ones.
+/// The state of a closing connection, which accepts no new requests but completes the earlier ones.
 struct Ending {
     end: End,
     since: Instant,
@@ -217,7 +217,8 @@ impl Connection {
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
-        // Read again only after all buffered frames are dispatched, because an EOF would discard the remaining ones.
+        // Read from the socket only once all buffered frames are dispatched. Otherwise an EOF would discard those
+        // frames.
         let took_all_frames = self.has_space();
         progress |= self.pipeline.poll(cx, MAX_UNWRITTEN_BYTES.saturating_sub(self.output.len()));
         while let Some(reply) = self.pipeline.pop_complete() {
@@ -267,7 +268,7 @@ impl Connection {
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
             && self.output.len() < MAX_UNWRITTEN_BYTES
-            // An unauthenticated client gets one request at a time, which bounds its memory.
+            // Serve an unauthenticated client one request at a time, which limits the memory that it can use.
             && (self.identity.is_known() || (self.pipeline.is_empty() && self.output.is_empty()))
     }
 
@@ -321,7 +322,7 @@ impl Connection {
                 return Ok(());
             }
             Step::Respond(response) => self.pipeline.push(Dispatched::from_frame(response), charge),
-            // Delay the response rather than the close, because clients retry as soon as they have the response.
+            // Delay the error response, not only the close, because clients retry as soon as they get the response.
             Step::Reject(Some(response), close) => {
                 self.pipeline.push(Dispatched::from_frame(response).after(self.identity.failure_delay()), charge);
                 self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
@@ -337,7 +338,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Clients that are not authenticated may only send small frames.
+    /// Updates the frame size limits. Frames must be small before authentication, and in a slot reserved for brokers
+    /// until the peer has sent a broker's client ID.
     fn limit_frames(&mut self) {
         let limits = self.identity.frame_limits();
         let is_proven = !self.admission.brokers_only || self.is_from_broker;
@@ -401,8 +403,8 @@ impl Connection {
             }
             let budget = &self.shared.budget;
             let freed = self.freed.get_or_insert_with(|| Box::pin(budget.freed().clone().notified_owned()));
-            // Polling registers for notifications. Then try to reserve again, because memory may have been freed
-            // between the failed attempt above and the registration.
+            // Polling `freed` subscribes to its notifications. Afterwards, call `reserve` once more, because memory may
+            // have been freed between the failed call above and the subscription.
             if freed.as_mut().poll(cx).is_ready() {
                 self.freed = None;
                 continue;
@@ -435,7 +437,7 @@ impl Connection {
                 deadline
             };
             let wake = self.pipeline.muted_until().map_or(wake, |unmuted| wake.min(unmuted));
-            // A later deadline needs no new timer, because the timer is set again when it fires.
+            // Reset a running timer only if `wake` is earlier. A timer that fires too early is simply set again.
             if wake < self.timer.deadline() || self.timer.is_elapsed() {
                 self.timer.as_mut().reset(wake);
             }
@@ -478,8 +480,8 @@ impl Connection {
                 Some(began) => {
                     at_latest(began + allowed + self.reader.first_request_extension(), End::FirstRequest(allowed))
                 }
-                // Close silent connections only when slots are scarce, because clients connect to every broker early
-                // and may send nothing for a long time.
+                // The client has sent nothing yet. Close it only if over half of `max.connections` are in use, because
+                // clients often connect to every broker long before they send a request.
                 None if self.shared.limits.is_crowded() => at_latest(self.opened + allowed, End::Silent(allowed)),
                 None => {}
             }

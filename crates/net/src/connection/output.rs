@@ -19,12 +19,12 @@ pub(crate) struct Output {
     length: usize,
     /// Whether written bytes may still be buffered in the TLS layer.
     needs_flush: bool,
-    /// How many bytes of the first chunk are already written. They stay charged to the response budget, because a chunk
-    /// is freed only as a whole.
+    /// How many bytes of the first chunk are already written. These bytes stay charged to the response budget, because
+    /// a chunk's memory is freed only once the whole chunk is written.
     written_of_first: usize,
     memory: Reservation,
-    /// The unacknowledged bytes in the socket's send buffer at the last check, or `None` after a write. A decrease
-    /// shows that a slow client is still reading.
+    /// The bytes in the socket's send buffer that the peer had not acknowledged at the last [`Output::has_drained`]
+    /// call. `None` after a write. A decrease shows that a slow client is still reading.
     unacknowledged: Option<i32>,
 }
 
@@ -50,8 +50,9 @@ impl Output {
         self.length == 0 && !self.needs_flush
     }
 
-    /// Whether the client has received bytes since the last check. Writes do not show a slow client's
-    /// progress, because a socket becomes writable only after a third of its buffer has drained.
+    /// Whether the socket's send buffer has shrunk since the last call, which means that the client is reading.
+    /// Successful writes are too rare to show a slow client's progress: a socket becomes writable only after a third of
+    /// its buffer has drained.
     pub(crate) fn has_drained(&mut self, socket: &mut Stream) -> bool {
         let before = std::mem::replace(&mut self.unacknowledged, socket.unacknowledged_bytes());
         self.unacknowledged < before

@@ -10,8 +10,8 @@ use crate::dispatcher::{Dispatched, Reply, ResponseFuture};
 
 /// The in-flight requests of one connection, in order of arrival.
 ///
-/// As in Kafka, a request normally starts only when all earlier ones are complete. The exception is consecutive Produce
-/// requests: they append in order, but wait for replication concurrently.
+/// As in Kafka, a request normally starts only when all earlier requests are complete. Consecutive Produce requests are
+/// the exception: they append in order, but wait for replication concurrently.
 ///
 /// A reply with a throttle time mutes the pipeline for that time: running requests continue, but no new request starts.
 pub(crate) struct Pipeline {
@@ -30,7 +30,7 @@ impl Pipeline {
         Pipeline { slots: VecDeque::new(), muted_until: None }
     }
 
-    /// When the next request may begin, if a reply has muted the pipeline.
+    /// The end of the current throttle time, before which no request may start. `None` if the client is not throttled.
     pub(crate) fn muted_until(&self) -> Option<Instant> {
         self.muted_until
     }
@@ -60,10 +60,11 @@ impl Pipeline {
     }
 
     /// Starts and polls the requests that may run, and returns whether any has completed. No request starts once the
-    /// completed responses add up to `space` bytes, so that a client cannot pile up unread responses by pipelining.
+    /// completed responses add up to `space` bytes. This keeps a client from piling up unread responses by pipelining.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>, mut space: usize) -> bool {
         let mut completed = false;
-        // Whether all earlier requests are complete, and whether all incomplete ones allow overlapping.
+        // These flags describe the requests before the current slot: whether all are complete, and whether all
+        // incomplete ones have `overlaps` set.
         let mut all_complete = true;
         let mut all_overlap = true;
         for slot in &mut self.slots {

@@ -20,7 +20,7 @@ const MAX_RESPONSE_BYTES: usize = 64 << 10;
 /// The fraction of a session's lifetime after which it is renewed, as in Kafka's clients.
 const RENEWED_AFTER: f64 = 0.85;
 
-/// A client's credentials for one mechanism. Clones share salted passwords and tokens.
+/// A client's credentials for one SASL mechanism. Clones share the cached SCRAM salted passwords and OAuth tokens.
 #[derive(Clone)]
 pub struct SaslCredentials(Secret);
 
@@ -62,8 +62,8 @@ impl SaslCredentials {
         }
     }
 
-    /// Blocks until the first OAuth token is fetched, if the mechanism needs one. Without this call, the first
-    /// connection fetches the token.
+    /// For OAUTHBEARER with a token provider, blocks until the first token is fetched. Does nothing for other
+    /// credentials. Without this call, the first connection fetches the token.
     ///
     /// # Errors
     /// The provider returned no token.
@@ -131,7 +131,8 @@ impl SaslCredentials {
             }));
         }
         loop {
-            // Measure the lifetime from before the request, because the server's session cannot start earlier.
+            // Count the session lifetime from before the request is sent. The server's session starts later, so
+            // re-authentication is never late.
             let asked = Instant::now();
             let response = connection.ask(&SaslAuthenticateRequest { auth_bytes: token.into() }, 1).await?;
             if response.error_code != ErrorCode::None.code() {

@@ -1,8 +1,8 @@
 //! Resolves host names and opens sockets. A slow DNS lookup does not delay other names.
 //!
-//! Each name has at most one lookup at a time, on its own thread, and the cached addresses are used meanwhile. Lookups
-//! would otherwise occupy all of a runtime's two to four blocking threads: the system's resolver blocks for seconds
-//! when it gets no response, and a dead node is dialled many times a second.
+//! Each host name has at most one DNS lookup at a time, on a dedicated thread. Cached addresses are used meanwhile. A
+//! runtime has only two to four blocking threads, and lookups could occupy them all: the system's resolver blocks for
+//! seconds if DNS does not respond, and a dead node is dialled many times a second.
 
 use std::collections::HashMap;
 use std::io;
@@ -43,7 +43,7 @@ struct Name {
 pub(super) struct Dialer {
     lookup: Lookup,
     names: Mutex<HashMap<String, watch::Sender<Name>>>,
-    /// The increased timeouts, by `host:port`, of peers for which an attempt has timed out.
+    /// The increased connect timeouts, by `host:port`. Only peers for which a connect has timed out have an entry.
     connect_timeouts: Mutex<HashMap<String, Duration>>,
 }
 
@@ -89,7 +89,7 @@ impl Dialer {
                 Err(_) => return Ok(known),
             }
         };
-        // The sender is dropped only if the cache is cleared.
+        // The wait fails only if the sender was dropped, which happens when the full DNS cache is cleared.
         let Name { addresses, error, .. } = found.map_err(io::Error::other)?;
         match error {
             Some(error) if addresses.is_empty() => Err(io::Error::other(format!("{host}: {error}"))),
@@ -97,7 +97,7 @@ impl Dialer {
         }
     }
 
-    /// Starts a lookup unless one is under way.
+    /// Starts a DNS lookup for `host` unless one is running. Returns a receiver for the result.
     fn look_up(&self, host: &str) -> io::Result<watch::Receiver<Name>> {
         let mut names = self.names.lock();
         if names.len() >= MAX_NAMES && !names.contains_key(host) {

@@ -50,8 +50,8 @@ pub struct HttpError {
 }
 
 impl HttpClient {
-    /// Creates a client for `url`. For https, `ssl` looks up the `ssl.*` settings, and the system's truststore is the
-    /// default. `label` names the server in the log.
+    /// Creates a client for `url`. For https, the `ssl` function supplies the `ssl.*` settings. If they name no
+    /// truststore, the system's truststore is used. `label` names the server in log lines.
     ///
     /// # Errors
     /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.
@@ -101,7 +101,8 @@ impl HttpClient {
             let method = if body.is_some() { Method::POST } else { Method::GET };
             let request = self.client(connected.clone())?.request(method, url).body(body.unwrap_or_default());
             let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-            // Implement the timeouts here, because reqwest cannot start a timeout when the connection is established.
+            // Implement both timeouts here. `read_timeout` must start once the connection is established, which reqwest
+            // does not support.
             let HttpLimits { connect_timeout, read_timeout, response_bytes } = self.limits;
             let timed_out = async {
                 if timeout(connect_timeout, connected.notified()).await.is_err() {
@@ -117,7 +118,8 @@ impl HttpClient {
         })
     }
 
-    /// Builds a reqwest client for a single request. Clients are not reused, because callers use different runtimes.
+    /// Builds a reqwest client for a single request. A reqwest client is not reused, because callers run on different
+    /// Tokio runtimes.
     fn client(&self, connected: Arc<Notify>) -> Result<Client, HttpError> {
         let tls = match &self.tls {
             Some(tls) => ClientConfig::clone(&tls.config()),

@@ -81,8 +81,8 @@ impl Security {
     }
 }
 
-/// Connects to a host name or address, and performs the TLS handshake and authentication that `security` requires.
-/// Afterwards any protocol of the listener can begin. The caller sets the timeout.
+/// Connects to a host name or address, and performs the TLS handshake and authentication that `security` requires. The
+/// returned stream can carry Kafka's protocol or HTTP/2. This function has no timeout, so the caller must set one.
 ///
 /// # Errors
 /// The name does not resolve, or none of its addresses accepts the connection. Rejected credentials or certificates

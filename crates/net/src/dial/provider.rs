@@ -34,7 +34,7 @@ pub struct ProviderTimeouts {
     pub read_timeout: Duration,
     /// The initial backoff between attempts at startup, which doubles after each attempt.
     pub backoff: Duration,
-    /// The total time for retries at startup.
+    /// The total time for which requests are retried at startup. Despite the name, it is not the limit of one backoff.
     pub max_backoff: Duration,
 }
 
@@ -54,8 +54,8 @@ impl From<ProviderError> for io::Error {
 }
 
 impl Provider {
-    /// Creates a provider for `url`. For https, `ssl` looks up the `ssl.*` settings, and the system's truststore is the
-    /// default.
+    /// Creates a provider for `url`. For https, the `ssl` function supplies the `ssl.*` settings. If they name no
+    /// truststore, the system's truststore is used.
     ///
     /// # Errors
     /// The URL or the `ssl.*` settings are invalid. The message does not quote the URL.
@@ -119,7 +119,7 @@ impl Provider {
     }
 
     /// Retries `attempt` with backoff until it succeeds, fails permanently or `max_backoff` has elapsed. Blocks the
-    /// caller, but uses its own thread and runtime, so it may be called inside another runtime.
+    /// calling thread. The attempts run on a separate thread and runtime, so this may be called inside a Tokio runtime.
     pub(crate) fn retry_at_startup<T: Send, F>(&self, attempt: impl Fn() -> F + Sync) -> Result<T, String>
     where
         F: Future<Output = Result<T, ProviderError>>,

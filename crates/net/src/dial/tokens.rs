@@ -17,7 +17,7 @@ const REPLACED_AFTER: f64 = 0.8;
 const WAIT_IF_VALID: Duration = Duration::from_secs(1);
 /// The minimum time between two token requests. Nodes reconnect many times a second while a peer is down.
 const REQUEST_PAUSE: Duration = Duration::from_secs(1);
-/// The age at which a token is replaced if a server has rejected it.
+/// A token that a server has rejected is refreshed once the token is this old, instead of near its expiry.
 const KEPT_IF_REJECTED: Duration = Duration::from_secs(10);
 
 /// Where a client's tokens come from.
@@ -32,8 +32,8 @@ pub struct TokenSource {
 pub(super) struct Tokens {
     source: TokenSource,
     held: Mutex<Option<Held>>,
-    /// The end time and result of the last token request, which is reused for [`REQUEST_PAUSE`]. The lock allows only
-    /// one request to the provider at a time.
+    /// When the last token request finished, and its result. The result is reused for [`REQUEST_PAUSE`]. The lock
+    /// allows only one request to the provider at a time.
     last_request: tokio::sync::Mutex<Option<(Instant, Result<AccessToken, ProviderError>)>>,
 }
 
@@ -58,7 +58,8 @@ impl Tokens {
         self.held.lock().as_ref()?.token.subject.clone()
     }
 
-    /// Schedules an early refresh after a server rejected the token, perhaps because its signing key was revoked.
+    /// Schedules an early refresh of the token. Call this when a server rejects the token, since the token's signing
+    /// key may have been revoked.
     pub fn replace_soon(&self) {
         if let Some(held) = self.held.lock().as_mut() {
             held.kept_for = held.kept_for.min(KEPT_IF_REJECTED);
@@ -71,7 +72,8 @@ impl Tokens {
             Some(held) if held.since.elapsed() < held.kept_for => return Ok(held.token),
             held => held.map(|held| held.token),
         };
-        // Fetch in a separate task, so that if this authentication times out, the next one can still use the token.
+        // Fetch the token in a separate task. If this authentication times out, the fetch continues, and the next
+        // authentication can use the token.
         let tokens = self.clone();
         let requested = tokio::spawn(async move { tokens.request_unless_recent().await });
         let Some(valid) = valid else { return Ok(requested.await??) };

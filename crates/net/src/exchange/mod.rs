@@ -22,8 +22,8 @@ use self::wire::{Encoder, correlate, decode, read_frame, write_frame};
 use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
-/// A connection for one request at a time. The caller sets the timeout, usually covering both the connect and the
-/// request.
+/// A client connection that carries one request at a time. It has no timeout. The caller usually sets one timeout for
+/// connecting and the request together.
 pub struct Exchange {
     stream: Stream,
     encoder: Encoder,
@@ -79,12 +79,13 @@ impl Ask for Exchange {
     }
 }
 
-/// The versions of each API that a server serves.
+/// The range of versions that a server supports for each API, from its ApiVersions response.
 #[derive(Debug, Default)]
 pub struct ServedVersions(HashMap<i16, RangeInclusive<i16>>);
 
 impl ServedVersions {
-    /// The version in which to send ApiVersions requests. Every server supports it, and it has no tagged fields.
+    /// The version in which to send ApiVersions requests. Every server supports this version, and it has no tagged
+    /// fields.
     pub const REQUEST_VERSION: i16 = 2;
 
     pub fn new(response: &ApiVersionsResponse) -> ServedVersions {

@@ -16,7 +16,7 @@ use crate::stream::Stream;
 /// The maximum number of requests that wait for responses.
 const MAX_IN_FLIGHT: usize = 64;
 
-/// A connection that many callers share. Requests and responses keep the order of the calls.
+/// A client connection that many callers share. Requests are sent, and responses returned, in the order of the calls.
 ///
 /// Calls are cancel safe: background tasks read and write the stream, so dropping a call's future never leaves a
 /// partial frame on the wire.
@@ -57,7 +57,7 @@ impl PipelinedExchange {
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
-    /// Whether the connection is broken. Then all calls fail.
+    /// Whether the connection is broken, in which case all further calls fail.
     pub fn is_broken(&self) -> bool {
         self.outgoing.is_closed() || self.tasks.iter().any(JoinHandle::is_finished)
     }
@@ -131,7 +131,7 @@ impl Drop for PipelinedExchange {
     }
 }
 
-/// The half of a connection that sends.
+/// The writing half of a [`PipelinedExchange`].
 struct Sender<W> {
     socket: W,
     expected: mpsc::Sender<oneshot::Sender<Bytes>>,
@@ -140,11 +140,12 @@ struct Sender<W> {
 }
 
 impl<W: AsyncWrite + Unpin + Send> Sender<W> {
-    /// Writes frames until a write or a renewal fails, or all senders are dropped.
+    /// Writes the queued frames. Ends when a write or a SASL re-authentication fails, or the `frames` channel closes.
     async fn write_all(mut self, mut frames: mpsc::Receiver<Outgoing>, mut renewal: impl Renewal) {
         while let Some(outgoing) = frames.recv().await {
             if let Err(error) = renewal.renew_if_due(&mut self).await {
-                // Debug level is enough: the caller reconnects, and the new authentication reports the error.
+                // Debug level is enough. The caller reconnects, and authenticating the new connection reports any
+                // lasting error.
                 tracing::debug!("a session was not renewed: {error}");
                 return;
             }

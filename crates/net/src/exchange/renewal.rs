@@ -6,7 +6,8 @@ use raftsman_protocol::Request;
 
 use super::wire::ExchangeError;
 
-/// Sends one request and waits for its response. This lets the SASL client run on both kinds of exchange.
+/// Sends one request and waits for its response. This trait lets the SASL client run on both an `Exchange` and a
+/// `PipelinedExchange`.
 pub(crate) trait Ask: Send {
     fn ask<R: Request>(
         &mut self,

@@ -28,8 +28,8 @@ struct Limits {
     for_known: usize,
     /// The limit for each unknown address.
     per_address: usize,
-    /// The connection limit for the address of a broker or controller. It is higher, because all nodes may run on one
-    /// host.
+    /// The connection limit for the address of a broker or controller. It is higher than `per_address`, because all
+    /// nodes may run on one host.
     per_known_address: usize,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct ControllerPermit {
 }
 
 impl ControllerLimiter {
-    /// Creates a limiter. A new connection must start its protocol within `handshake_timeout`.
+    /// Creates a limiter. A new connection must begin HTTP/2, TLS or Kafka's protocol within `handshake_timeout`.
     pub fn new(max_connections: usize, handshake_timeout: Duration) -> ControllerLimiter {
         let limits = Limits::of(max_connections);
         ControllerLimiter {
@@ -83,8 +83,8 @@ impl ControllerLimiter {
         let of_address = self.per_address.count(address, limit)?;
         let permit = match self.for_all.clone().try_acquire_owned() {
             Ok(permit) => permit,
-            // Known addresses take a reserved slot only as a last resort, so that the reserve is still free when
-            // untrusted clients hold all other slots.
+            // A known address takes a reserved slot only if no other slot is free. The reserve then stays available for
+            // when untrusted clients hold all other slots.
             Err(_) if is_known => self.for_known.clone().try_acquire_owned().ok()?,
             Err(_) => return None,
         };
@@ -104,7 +104,7 @@ mod tests {
         [192, 0, 2, last].into()
     }
 
-    /// Opens as many connections as an address gets.
+    /// Admits connections from `address` until the limiter rejects one, and returns their permits.
     fn take_all(limiter: &ControllerLimiter, address: IpAddr) -> Vec<ControllerPermit> {
         std::iter::from_fn(|| limiter.admit(address)).collect()
     }

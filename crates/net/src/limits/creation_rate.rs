@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Enforces `max.connection.creation.rate`, and allows a burst of one second's connections.
+/// Enforces `max.connection.creation.rate`. After an idle second, that second's whole quota may be used in one burst.
 pub(crate) struct CreationRate {
     per_second: watch::Sender<u32>,
     /// When the next connection may be accepted.
@@ -23,11 +23,11 @@ impl CreationRate {
     /// Waits until another connection may be accepted, and counts it. With a rate of 0 it waits
     /// until the rate changes.
     pub(crate) async fn turn(&self) {
-        // `self` owns the sender, so the wait cannot fail.
+        // The wait cannot fail, because `self` owns the channel's sender.
         let _ = self.per_second.subscribe().wait_for(|rate| *rate > 0).await;
         let now = Instant::now();
         let due = self.book(now);
-        // Skip the sleep if possible, because even an expired timer waits for the next millisecond.
+        // Do not call `sleep_until` with a past deadline, because even an expired timer waits for the next millisecond.
         if due > now {
             tokio::time::sleep_until(due).await;
         }
@@ -36,7 +36,7 @@ impl CreationRate {
     fn book(&self, now: Instant) -> Instant {
         let apart = Duration::from_secs(1) / (*self.per_second.borrow()).max(1);
         let mut next = self.next.lock();
-        // Allow a burst: the rate that was not used during the last second can be used now.
+        // Allow a burst: quota that was not used during the last second can be used now.
         let earliest = now.checked_sub(Duration::from_secs(1)).unwrap_or(now);
         let due = (*next).max(earliest);
         *next = due + apart;
@@ -56,7 +56,7 @@ mod tests {
         let due: Vec<u128> = (0..14).map(|_| (rate.book(start) - start).as_millis()).collect();
         assert_eq!(due[..11], [0; 11]);
         assert_eq!(due[11..], [100, 200, 300]);
-        // Even after a long pause, a burst is limited to one second's connections.
+        // Even after a long pause, a burst is limited to the quota of one second.
         let later = start + Duration::from_secs(60);
         let due: Vec<u128> = (0..12).map(|_| (rate.book(later) - later).as_millis()).collect();
         assert_eq!((due[10], due[11]), (0, 100));

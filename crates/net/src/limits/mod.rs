@@ -19,11 +19,12 @@ use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
 
-/// How many of the connection slots reserved for brokers one address may use, capped at half of the reserve. The limit
-/// is needed because any client can hold such a slot until its first bytes show that it is not a broker.
+/// The maximum number of broker-reserved connection slots that one IP address may use. It is further capped at half of
+/// all reserved slots. Without this limit, one client could take them all, because it holds a slot until its first
+/// bytes show that it is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
-/// The lower bound for a listener's limit on unauthenticated connections. That limit shrinks as the listener fills up,
-/// and without this bound a few slow clients could delay brokers.
+/// The lower bound of [`ConnectionLimits::max_pending_authentications`], which shrinks as the listener fills up.
+/// Without this bound, a few clients that authenticate slowly could delay the connections of brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits the number of connections: in total (`max.connections`), per listener, and per address
@@ -73,7 +74,7 @@ pub(crate) struct AcceptPermit {
     for_brokers: bool,
 }
 
-/// The slot of one connection, released on drop.
+/// One connection's share of the connection limits (its slot), released on drop.
 pub(crate) struct ConnectionPermit {
     _counted: Box<dyn Send>,
     is_for_brokers: bool,
@@ -132,14 +133,14 @@ impl ConnectionLimits {
         self.clients.is_crowded()
     }
 
-    /// The limit on a listener's unauthenticated connections: half of the free slots. Otherwise such connections could
-    /// exhaust `max.connections` before any of them is evicted.
+    /// The limit on a listener's unauthenticated connections: half of the free connection slots. With a higher limit,
+    /// unauthenticated connections could exhaust `max.connections` before any of them is evicted.
     pub(crate) fn max_pending_authentications(&self, listener: &ListenerLimiter) -> usize {
         (listener.permits.available().min(self.clients.available()) / 2).max(MIN_PENDING_AUTHENTICATIONS)
     }
 
-    /// Waits until a listener may serve another connection. The inter-broker listener (`with_brokers`) can also use the
-    /// reserved slots.
+    /// Waits until a listener may serve another connection. `with_brokers` is true for the inter-broker listener, which
+    /// can also use the slots reserved for brokers.
     pub(crate) async fn accept_permit(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<AcceptPermit> {
         // Take the listener's permit first, so that a full listener holds no broker-wide permit while it waits.
         let for_clients = async {
@@ -148,15 +149,16 @@ impl ConnectionLimits {
         };
         tokio::select! {
             biased;
-            // Without `unconstrained`, tokio's cooperative scheduling could make a free permit look taken.
+            // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although a permit is free.
+            // A client would then get a slot reserved for brokers.
             permit = tokio::task::unconstrained(for_clients) => permit,
             permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), for_brokers: true }),
         }
     }
 
-    /// Applies `max.connections.per.ip` to an accepted connection, and returns its slot or `None` to reject it. On the
-    /// inter-broker listener (`with_brokers`), a connection over the limit falls back to a reserved slot, because the
-    /// peer may be a broker.
+    /// Applies `max.connections.per.ip` to an accepted connection. Returns the connection's permit, or `None` to reject
+    /// it. On the inter-broker listener (`with_brokers`), a connection over the limit may take a slot reserved for
+    /// brokers, because the peer may be a broker.
     pub(crate) fn admit(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
         let limit = {
             let per_ip = self.per_ip.read();

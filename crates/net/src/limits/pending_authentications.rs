@@ -10,19 +10,20 @@ use crate::handshake_threads::HandshakeThreads;
 
 /// How long an authenticating connection is safe from eviction.
 const MIN_STAY: Duration = Duration::from_secs(2);
-/// How often a full listener checks for a free slot.
+/// How often a listener checks for a free slot while it is at its limit of unauthenticated connections.
 const RETRY: Duration = Duration::from_millis(5);
 
 /// Returns how long a connection that has sent nothing is safe from eviction. A JVM that has just started needs about
-/// 200 ms to send its first bytes. A small `limit` shortens the time, so that a full accept queue still drains in about
-/// a second.
+/// 200 ms to send its first bytes. `limit` is the maximum number of unauthenticated connections. A smaller `limit`
+/// gives a shorter time, so that a full accept queue still drains in about a second.
 fn shortest_silent_stay(limit: usize) -> Duration {
     Duration::from_millis(limit.clamp(100, 500) as u64)
 }
 
-/// The connections of a listener that have not completed TLS and authentication. At the limit the oldest is evicted, so
-/// that unauthenticated clients cannot lock others out. Silent connections, which have sent nothing, are evicted first
-/// and have a shorter grace period, because new clients wait in the accept queue until a slot is free.
+/// The connections of a listener that have not completed TLS and authentication. When their number reaches the limit,
+/// the oldest connection is evicted, so that unauthenticated clients cannot lock others out. Silent connections, which
+/// have sent nothing, are evicted first. Their grace period is shorter, because new clients wait in the accept queue
+/// until a slot is free.
 #[derive(Clone, Default)]
 pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 
@@ -35,11 +36,11 @@ struct PendingSlots {
 }
 
 impl PendingSlots {
-    /// Closes a connection if it was accepted at least `stay` ago. Returns whether it did.
+    /// Evicts the connection `number` if it was accepted at least `stay` ago. Returns whether it was evicted.
     fn displace(&mut self, number: u64, stay: Duration, now: Instant) -> bool {
         let is_due = self.by_age.get(&number).is_some_and(|(began, _)| *began + stay <= now);
         if is_due && let Some(displace) = self.remove(number) {
-            // The connection may be ending already.
+            // Ignore a failed send, which means that the connection is already closing.
             let _ = displace.send(());
         }
         is_due
@@ -72,7 +73,7 @@ pub(crate) enum Overdue {
 }
 
 impl PendingAuthentications {
-    /// Evicts connections and waits until fewer than `limit` are pending.
+    /// Evicts unauthenticated connections as their grace periods end, until fewer than `limit` are left.
     ///
     /// While the handshake threads have a backlog, only connections that have sent nothing are evicted. Otherwise, in a
     /// connection storm, every client would be evicted before its handshake could run.
@@ -96,9 +97,9 @@ impl PendingAuthentications {
         }
     }
 
-    /// Like [`make_space`](PendingAuthentications::make_space), but waits only for silent connections to become
-    /// evictable, and so may return without a free slot. Waiting for authenticating connections too would keep a broker
-    /// in the accept queue for longer than its connect timeout.
+    /// Like [`make_space`](PendingAuthentications::make_space), but does not wait for the grace period of connections
+    /// that have begun to authenticate. It may therefore return without a free slot. That wait could keep a connecting
+    /// broker in the accept queue for longer than its connect timeout.
     pub(crate) async fn make_space_soon(&self, limit: usize, handshakes: &HandshakeThreads) {
         while !self.displace_silent(limit, Instant::now()) {
             let silent = self.0.lock().silent.len();
@@ -111,8 +112,8 @@ impl PendingAuthentications {
         }
     }
 
-    /// Evicts silent connections, and returns whether a slot is free. While silent connections hold less than half of
-    /// the slots, they are probably slow clients and are not evicted early.
+    /// Evicts connections that have sent nothing, and returns whether a slot is free. Evicts nothing while such
+    /// connections hold less than half of the slots, because they are then probably just slow clients.
     fn displace_silent(&self, limit: usize, now: Instant) -> bool {
         let mut slots = self.0.lock();
         while slots.by_age.len() >= limit
@@ -145,7 +146,8 @@ impl PendingAuthentications {
 }
 
 impl PendingAuthentication {
-    /// Sets whether the connection is evicted early for being silent. New connections start as silent.
+    /// Sets whether the connection counts as silent, in which case it is evicted first and after a shorter grace
+    /// period. New connections start as silent.
     pub(crate) fn set_silent(&self, is_silent: bool) {
         let mut slots = self.all.0.lock();
         if is_silent && slots.by_age.contains_key(&self.number) {

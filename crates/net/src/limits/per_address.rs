@@ -22,7 +22,7 @@ impl PerAddress {
     pub(crate) fn count(&self, address: IpAddr, limit: usize) -> Option<Counted> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
-        // Check before inserting, because entries for addresses without connections would grow the map without limit.
+        // Check the limit before inserting. Otherwise rejected addresses would leave entries that are never removed.
         if open.get(&address).copied().unwrap_or(0) >= limit {
             return None;
         }

@@ -8,11 +8,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(crate) struct ResizableSemaphore {
     semaphore: Arc<Semaphore>,
     size: Mutex<usize>,
-    /// The number of held permits that exceed a reduced size, and are discarded on release.
+    /// The number of held permits to discard when they are released, because `resize` has reduced the size.
     surplus: Arc<AtomicUsize>,
 }
 
-/// A permit, given back when dropped.
+/// A permit of a [`ResizableSemaphore`], released on drop.
 pub(crate) struct Permit {
     permit: Option<OwnedSemaphorePermit>,
     surplus: Arc<AtomicUsize>,

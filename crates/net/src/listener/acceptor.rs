@@ -20,9 +20,9 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// EMFILE and ENFILE: the process or the whole system can open no more files.
 const NO_MORE_FILES: [i32; 2] = [24, 23];
 
-/// The limits of one kind of listener, and what it does with a connection.
+/// The behavior of one kind of listener: how it limits connections, and how it serves an admitted connection.
 pub(super) trait Protocol: Send {
-    /// Counts a connection against the limits until it is dropped.
+    /// A guard that counts a connection against the listener's limits until the guard is dropped.
     type Permit: Send;
 
     const RETRY: Retry;
@@ -43,8 +43,8 @@ pub(super) trait Protocol: Send {
 #[derive(PartialEq, Eq)]
 pub(super) enum Retry {
     After(Duration),
-    /// Retries with exponential backoff. If file descriptors are still exhausted when the backoff reaches one second,
-    /// each retry disconnects one queued client, so that the client tries another node instead of timing out.
+    /// Retries with exponential backoff. Once the backoff has reached one second, each retry that finds no free file
+    /// descriptor disconnects one queued client. That client can then try another node instead of timing out.
     BackOffAndDisconnect,
 }
 
@@ -65,7 +65,7 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// Adds the socket to the caller's runtime.
+    /// Creates an acceptor, and registers the socket with the caller's Tokio runtime.
     ///
     /// # Errors
     /// The socket cannot be registered with the runtime.

@@ -1,8 +1,8 @@
 //! Enforces `connection_creation_rate` (KIP-612) before the other limits of a broker's listener.
 //!
-//! A connection over the quota waits out its throttle time in its own task, so other addresses are not delayed. It is
-//! closed if its address is still over the quota afterwards. On the inter-broker listener, it gets a slot reserved for
-//! brokers instead, if one is free, because the peer may be a broker.
+//! A connection over the quota waits for its throttle time in its own task, so other addresses are not delayed. If the
+//! address is still over the quota afterwards, the connection is closed. The inter-broker listener first tries to give
+//! the connection a slot reserved for brokers, because the peer may be a broker.
 
 use std::io;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! A broker's listeners: Kafka's protocol, and on the inter-broker listener also gRPC.
+//! Serves a broker's listeners. All speak Kafka's protocol, and the inter-broker listener also speaks gRPC.
 
 use std::io;
 use std::net::IpAddr;
@@ -66,7 +66,8 @@ impl Protocol for BrokerProtocol {
             pending.make_space_soon(share, handshakes).await;
         }
         pending.make_space(if with_brokers { most } else { share.min(most) }, handshakes).await;
-        // Take the permit after the accept, so that an idle listener holds no slot that another listener could use.
+        // Take the permit only now that a connection is accepted. An idle listener then holds no connection slot that
+        // another listener could use.
         let permit = limits.accept_permit(&self.limiter, with_brokers).await;
         tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
         let place = permit.and_then(|permit| limits.admit(address, permit, with_brokers));

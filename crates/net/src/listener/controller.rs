@@ -29,8 +29,8 @@ use crate::threads::serve::{HandOver, Http2, ListenerState};
 const MAX_STREAMS: u32 = 1024;
 /// The start of the HTTP/2 preface. No Kafka frame starts like this, because its length would exceed 1 GiB.
 const HTTP2_BEGINS: [u8; 4] = *b"PRI ";
-/// An HTTP/2 rejection: SETTINGS, with which every server begins, and GOAWAY with `ENHANCE_YOUR_CALM` (RFC 9113,
-/// sections 6.5 and 6.8).
+/// The HTTP/2 frames that reject a connection: the SETTINGS frame that a server must send first, and then GOAWAY with
+/// `ENHANCE_YOUR_CALM` (RFC 9113, sections 6.5 and 6.8).
 const GO_AWAY: &[u8; 26] =
     &[0, 0, 0, 4, 0, 0, 0, 0, 0, /* GOAWAY */ 0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 11];
 
@@ -50,11 +50,12 @@ const TOO_MANY: Rejection = Rejection {
     },
 };
 
-/// Serves the listener until the future is dropped, which closes the port first so that new connections fail. HTTP/2 is
-/// served on the caller's runtime. The threads in `kafka` serve everything else, including TLS and SASL.
+/// Serves the controller listener until the future is dropped. Dropping closes the port first, so that new connections
+/// fail. gRPC is served on the caller's runtime. The network threads in `kafka` handle TLS handshakes, SASL and Kafka's
+/// protocol.
 ///
 /// # Errors
-/// The server could not run at all.
+/// The gRPC server failed.
 pub async fn serve_controller(
     acceptor: Acceptor,
     limiter: Arc<ControllerLimiter>,
@@ -83,7 +84,7 @@ pub async fn serve_controller(
 
 type GrpcSender = mpsc::UnboundedSender<io::Result<GrpcConnection>>;
 
-/// Moves HTTP/2 connections from the network threads back to the caller's runtime.
+/// Returns a callback that moves an HTTP/2 connection from a network thread to the gRPC server on the caller's runtime.
 fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
     let runtime = Handle::current();
     Box::new(move |mut stream, caller, counted| {
@@ -100,7 +101,7 @@ fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
 struct ControllerProtocol {
     limiter: Arc<ControllerLimiter>,
     servers: Servers,
-    /// Connections whose protocol is not known yet. The limiter bounds their number.
+    /// The tasks of new connections whose first bytes have not yet shown their protocol. `limiter` bounds their number.
     new: JoinSet<()>,
 }
 
@@ -159,7 +160,8 @@ async fn first_bytes(stream: &mut Stream) -> io::Result<Option<[u8; 4]>> {
         match stream.peek(&mut bytes).await? {
             0 => return Ok(None),
             4.. => return Ok(Some(bytes)),
-            // Sleep and retry, because the socket is already readable and waiting for readiness would spin.
+            // Only one to three bytes have arrived. Sleep before peeking again: the socket is already readable, so
+            // waiting for readiness would spin.
             _ => tokio::time::sleep(REST_OF_FIRST_BYTES).await,
         }
     }

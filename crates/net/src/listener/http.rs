@@ -34,8 +34,8 @@ use crate::stream::Stream;
 /// Limits that keep clients of an HTTP endpoint from using up the node's resources.
 #[derive(Clone, Copy)]
 pub struct HttpLimits {
-    /// The maximum number of connections, at which a new connection evicts the oldest. A response takes milliseconds,
-    /// so eviction affects only connections that are kept open needlessly.
+    /// The maximum number of connections. At the limit, a new connection evicts the oldest connection. A request takes
+    /// only milliseconds, so the evicted connection is normally idle.
     pub connections: usize,
     pub request_bytes: usize,
     /// How long a request may take to arrive.
@@ -48,8 +48,8 @@ pub struct HttpLimits {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsEncrypted(pub bool);
 
-/// Serves each connection in its own task, until the future is dropped. A panic in a handler fails only its request, so
-/// handlers must leave changes of replicated state to other tasks.
+/// Serves each HTTP connection in its own task, until the future is dropped. A panic in a handler fails only that
+/// request and does not stop the process. Handlers must therefore change replicated state only in separate tasks.
 pub fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let router = router.layer(axum::middleware::from_fn(contain_request));
@@ -170,8 +170,7 @@ mod tests {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut response = Vec::new();
-        // An error is expected: a server that closes before it has read the whole request resets
-        // the connection.
+        // Ignore a read error. A server that closes before it has read the whole request resets the connection.
         let _read = stream.read_to_end(&mut response).await;
         String::from_utf8(response).unwrap()
     }

@@ -18,8 +18,8 @@ const VARIABLE: &str = "RAFTSMAN_INHERITED_SOCKETS";
 static INHERITED: Mutex<BTreeMap<SocketAddr, TcpListener>> = Mutex::new(BTreeMap::new());
 
 impl ListeningSocket {
-    /// Makes the child process of `command` inherit `sockets`. Drop the sockets before starting any other process,
-    /// which would inherit them too.
+    /// Makes the child process of `command` inherit `sockets`. Drop `sockets` before spawning any other process,
+    /// because every child process would inherit them.
     ///
     /// # Errors
     /// A system call failed.

@@ -1,4 +1,4 @@
-//! Listening: one [`Acceptor`] for all listeners, and a file for each protocol that it can serve.
+//! Accepts connections. All listeners use [`Acceptor`], and each protocol that a listener can serve has its own file.
 //!
 //! Each protocol implements `acceptor::Protocol`, which applies its connection limits and passes admitted connections
 //! to the task or thread that serves them.

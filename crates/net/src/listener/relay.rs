@@ -14,8 +14,8 @@ use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use crate::runtime::{BoxFuture, boxed};
 use crate::{Peer, Stream};
 
-/// Forwards each connection to the first server that accepts it, and closes the connection when that
-/// server leaves the list. Only the servers limit the number of connections.
+/// Forwards each connection to the first of `servers` that accepts it. Closes the connection when that server is
+/// removed from `servers`. The relay has no connection limit of its own.
 pub fn serve_relay(acceptor: Acceptor, servers: watch::Receiver<Vec<SocketAddr>>) -> BoxFuture<'static, ()> {
     Box::pin(acceptor.run(Relay(servers)))
 }

@@ -8,8 +8,9 @@ use super::socket::ListeningSocket;
 
 /// A loopback port that stays allocated while no process listens on it.
 ///
-/// An idle TCP connection keeps the port allocated, so that clients get "connection refused". A listening socket would
-/// queue the clients instead. With a socket that is bound but not listening, macOS does not respond to them at all.
+/// An idle TCP connection keeps the port allocated, and new clients get "connection refused". The two alternatives
+/// would make clients hang: a listening socket queues them, and macOS ignores connects to a socket that is bound but
+/// not listening.
 #[derive(Debug)]
 pub struct ReservedPort {
     address: SocketAddr,
@@ -24,7 +25,8 @@ impl ReservedPort {
     /// The port is in use, or the process has no file descriptor left.
     pub fn new(port: u16) -> io::Result<ReservedPort> {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-        // With SO_REUSEADDR and port 0, macOS could choose a port that is already reserved.
+        // Set SO_REUSEADDR only for an explicit port. With port 0, it would let macOS choose a port that is already
+        // reserved.
         socket.set_reuse_address(port != 0)?;
         socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())?;
         socket.listen(128)?;
@@ -32,9 +34,9 @@ impl ReservedPort {
         let address = listener.local_addr()?;
         let peer = TcpStream::connect(address)?;
         loop {
-            // Accept until our own connection arrives, because clients of the port's previous owner may reconnect.
+            // Accept until the connection from `peer` arrives. Clients of the port's previous owner may connect first.
             let (accepted, from) = listener.accept()?;
-            // Close with a reset, because a connection in TIME_WAIT would block the port.
+            // Set SO_LINGER to zero, so that closing sends a reset. A connection in TIME_WAIT would block the port.
             let has_no_linger = SockRef::from(&accepted).set_linger(Some(Duration::ZERO));
             if from == peer.local_addr()? {
                 return has_no_linger.map(|()| ReservedPort { address, accepted, _peer: peer });
@@ -46,7 +48,7 @@ impl ReservedPort {
         self.address
     }
 
-    /// Opens a listening socket on the port. The reservation outlives the socket.
+    /// Opens a listening socket on the port. The port stays reserved after that socket is closed.
     ///
     /// # Errors
     /// Another socket listens on the port.

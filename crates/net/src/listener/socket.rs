@@ -9,7 +9,7 @@ use socket2::{Domain, Protocol, Socket, Type};
 /// reconnect at the same time.
 const BACKLOG: i32 = 1024;
 
-/// A bound port. Clients wait in its queue until an [`Acceptor`](super::Acceptor) serves it.
+/// A bound, listening TCP socket. Clients wait in the accept queue until an [`Acceptor`](super::Acceptor) serves it.
 #[derive(Debug)]
 pub struct ListeningSocket {
     pub(super) socket: TcpListener,
@@ -33,7 +33,7 @@ impl ListeningSocket {
             match ListeningSocket::bind_address(address) {
                 Ok(bound) => return Ok(bound),
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
-                // Try the next address: a machine without IPv6 can still bind the IPv4 one.
+                // Try the host's next address. A machine without IPv6 can still bind the host's IPv4 address.
                 Err(error) => last = error,
             }
         }
@@ -65,7 +65,7 @@ impl ListeningSocket {
         ListeningSocket { https, ..self }
     }
 
-    /// A second handle of the same port. The port stays open until both are dropped.
+    /// Duplicates the socket's handle. The port stays open until both handles are dropped.
     ///
     /// # Errors
     /// The process has no file descriptor left.

@@ -7,7 +7,8 @@ use raftsman_sasl::Identity;
 use crate::log_rate::SharedLogLimiter;
 
 const TARGET: &str = "raftsman_audit::login";
-/// The maximum number of failed authentications that are logged per period, since any client can cause them.
+/// The maximum number of failed authentications that are logged in ten seconds. Without a limit, any client could flood
+/// the log.
 const MAX_FAILURES: u32 = 100;
 /// Text that a client supplies is truncated to this length in the log.
 const MAX_SHOWN_CHARACTERS: usize = 300;

@@ -20,8 +20,9 @@ use crate::dispatcher::Peer;
 /// The first SaslHandshake version with which clients wrap SASL tokens in SaslAuthenticate requests. Clients that use
 /// version 0 send the tokens as raw frames.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
-/// The minimum and maximum session lifetime. A lifetime of zero would tell the client that the session never expires,
-/// and the Java client needs the lifetime in nanoseconds to fit into 63 bits.
+/// The minimum and maximum session lifetime. The minimum exists because zero would tell the client that the session
+/// never expires. The maximum exists because the Java client converts the lifetime to nanoseconds in a signed 64-bit
+/// integer.
 const LIFETIMES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(100 * 365 * 86_400));
 
 /// Authenticates the client of one connection.
@@ -47,8 +48,8 @@ enum Stage {
 
 enum Progress {
     Running(ServerAuthenticator),
-    /// An OAuth token was rejected. As RFC 7628 requires, the error was sent as a challenge, and authentication fails
-    /// with this message once the client acknowledges it.
+    /// An OAuth token was rejected, and the error was sent as a SASL challenge, as RFC 7628 requires. Once the client
+    /// acknowledges the challenge, authentication fails with this message.
     Failed(&'static str),
 }
 
@@ -110,8 +111,8 @@ impl Authenticator {
             Stage::Begins => false,
         };
         let key = frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        // A session without an expiry needs no re-authentication. Its SaslHandshake requests are passed on to the
-        // broker, which rejects them.
+        // Handle SaslHandshake here only before authentication, or if the session expires and so needs
+        // re-authentication. Otherwise the request is passed on to the broker, which rejects it.
         let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
             Some(ApiKey::ApiVersions) if self.session.is_none() && awaits_token => self.late_api_versions(frame),
@@ -155,7 +156,7 @@ impl Authenticator {
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Rejected), chosen) {
-            // Close without a response, so that the client retries. An authentication error would be fatal for it.
+            // Close without a response, so that the client retries. Clients treat an authentication error as fatal.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
                 return Ok(Step::Reject(
                     None,

@@ -21,10 +21,10 @@ use crate::handshake_threads::HTTP_HANDSHAKES;
 pub struct SaslSettings {
     /// The enabled mechanisms, each with its `connections.max.reauth.ms`.
     pub mechanisms: Vec<(Mechanism, Option<Duration>)>,
-    /// The password of each user of PLAIN.
+    /// The passwords for SASL/PLAIN, by user name.
     pub users: BTreeMap<String, String>,
     /// The credentials with which this node connects to the same listener on other nodes. If they are SCRAM
-    /// credentials, this listener accepts them too.
+    /// credentials, this listener also accepts them from other nodes, even if the metadata has no such user.
     pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
@@ -36,8 +36,8 @@ pub struct SaslSettings {
 }
 
 impl SaslSettings {
-    /// The default request size limit before authentication. It is large enough for passwords, and small enough to
-    /// allow for thousands of unauthenticated clients.
+    /// The default request size limit before authentication. It is large enough for passwords, and small enough that
+    /// thousands of unauthenticated clients use little memory.
     pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
 
     /// Returns settings for SASL/PLAIN with these user names and passwords.
@@ -69,7 +69,7 @@ pub struct SaslServer {
     credentials: OnceLock<Arc<dyn Credentials>>,
     keys: Option<SigningKeys>,
     pub(super) log: AuthenticationLog,
-    /// Held while a password is hashed, so that a flood of attempts occupies only one thread.
+    /// Held while a password is hashed, so that a flood of authentication attempts occupies only one thread.
     salting: Arc<Semaphore>,
 }
 
@@ -77,7 +77,7 @@ impl SaslServer {
     /// Creates the server. If an OAuth provider is configured, blocks until its signing keys are fetched.
     ///
     /// # Errors
-    /// The keys are required and cannot be fetched.
+    /// `KeySource::is_required` is set, and the signing keys cannot be fetched.
     pub fn start(settings: SaslSettings) -> Result<SaslServer, String> {
         let keys = settings.token_keys.clone().map(SigningKeys::start).transpose()?;
         Ok(SaslServer::new(settings, keys))
@@ -121,7 +121,8 @@ impl SaslServer {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
     }
 
-    /// Whether any of `servers` accepts a password that was sent to an HTTP listener. Writes one audit log line.
+    /// Checks a user name and password that were sent to an HTTP listener. Returns whether any of `servers` accepts
+    /// them. Writes one audit log line.
     pub async fn check_password(
         servers: &[Arc<SaslServer>],
         name: &str,
@@ -192,7 +193,7 @@ impl SaslServer {
         self.mechanisms.iter().find(|(served, _)| *served == mechanism)?.1
     }
 
-    /// Whether the listener has started without its OAuth provider's keys, and still lacks them.
+    /// Whether the listener needs its OAuth provider's signing keys, but has not been able to fetch them yet.
     pub fn awaits_keys(&self) -> bool {
         self.keys.as_ref().is_some_and(|keys| keys.current().is_none())
     }

@@ -22,9 +22,10 @@ const UNEXPECTED_MESSAGE: [u8; 7] = [21, 3, 3, 0, 2, 2, 10];
 const MAX_HANDSHAKE_BYTES: usize = 32 << 10;
 /// The most encrypted bytes that are read in one system call.
 const MAX_READ_BYTES: usize = 128 << 10;
-/// The maximum number of encrypted bytes that are buffered for writing. They are not charged to the byte budget.
+/// The maximum number of encrypted bytes that are buffered for writing. This buffer is not charged to any memory
+/// budget.
 const MAX_UNSENT_BYTES: usize = 64 << 10;
-/// How long a rejected client has to read the alert.
+/// How long a client has to read the TLS alert after a failed handshake, before the socket is closed.
 const LINGER: Duration = Duration::from_secs(1);
 
 /// A socket after its TLS handshake.
@@ -104,8 +105,8 @@ fn rejection(why: impl ToString) -> io::Error {
     io::Error::new(ErrorKind::PermissionDenied, why.to_string())
 }
 
-/// Waits for the peer to close first. Closing a socket with unread bytes would reset the connection, and the peer might
-/// lose the alert.
+/// Waits up to [`LINGER`] for the peer to close first. Closing a socket with unread bytes would reset the connection,
+/// and the peer might then lose the TLS alert that explains the failure.
 async fn linger(mut socket: Socket) {
     let closing = async {
         socket.shutdown().await?;
@@ -117,7 +118,7 @@ async fn linger(mut socket: Socket) {
 }
 
 impl AsyncRead for Encrypted {
-    /// Fills the buffer with as many TLS records as have arrived.
+    /// Fills the buffer with the plaintext of all TLS records that have arrived, as far as it fits.
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let start = buf.filled().len();
         while self.failure.is_none() && buf.remaining() > 0 {
@@ -127,7 +128,8 @@ impl AsyncRead for Encrypted {
                 Poll::Pending if before == start => return Poll::Pending,
                 Poll::Ready(Ok(())) if buf.filled().len() > before => {}
                 Poll::Pending | Poll::Ready(Ok(())) => break,
-                // Many clients close without `close_notify`. Our protocols detect truncated messages themselves.
+                // Treat a close without `close_notify` as a normal EOF, because many clients omit that alert. Kafka's
+                // protocol and HTTP detect truncated messages on their own.
                 Poll::Ready(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => break,
                 Poll::Ready(Err(error)) => self.failure = Some(self.explain(error)),
             }

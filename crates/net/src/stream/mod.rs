@@ -22,7 +22,7 @@ pub(crate) use self::open_sockets::OpenSockets;
 use self::socket::Socket;
 use crate::provisional::ProvisionalAuth;
 
-/// A connection, accepted or dialled. No other type reads from a socket or writes to one. With TLS,
+/// An incoming or outgoing connection, with or without TLS. All socket reads and writes go through this type. With TLS,
 /// written bytes may stay in a buffer until the stream is flushed.
 pub struct Stream {
     /// Bytes that were pushed back for the next read, such as an HTTP/2 preface that the Kafka frame reader consumed.
@@ -30,7 +30,8 @@ pub struct Stream {
     transport: Transport,
     /// When an outgoing connection has to re-authenticate.
     pub(crate) renew_session_at: Option<tokio::time::Instant>,
-    /// Set if the peer connected to a starting controller whose stored credentials might still have been stale.
+    /// Set if the peer connected while this controller was starting and could check only its possibly stale credentials
+    /// from disk. Reads fail if those credentials turn out to be stale.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 
@@ -39,7 +40,7 @@ enum Transport {
     Tls(Box<Encrypted>),
 }
 
-/// A [`Stream`] that belongs to no runtime, on its way to another thread.
+/// A [`Stream`] that is not registered with any Tokio runtime, so that it can be moved to another thread's runtime.
 pub(crate) struct DetachedStream(std::net::TcpStream);
 
 type Halves = (Box<dyn AsyncRead + Send + Unpin>, Box<dyn AsyncWrite + Send + Unpin>);
@@ -88,13 +89,13 @@ impl Stream {
         self.unread = bytes;
     }
 
-    /// Reads bytes as they are on the wire, and leaves them in the socket.
+    /// Peeks at the raw bytes in the socket, without decrypting or consuming them.
     pub(crate) async fn peek(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.socket().tcp.peek(buffer).await
     }
 
-    /// Whether the peer has neither sent anything nor closed the connection. The check may consume a byte, so do not
-    /// use the stream after a result of false.
+    /// Whether the peer has neither sent anything nor closed the connection. If this returns false, do not use the
+    /// stream again, because the check may have consumed a byte.
     pub(crate) fn is_quiet(&mut self) -> bool {
         Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
     }
@@ -122,7 +123,7 @@ impl Stream {
         }
     }
 
-    /// Splits a dialled stream, so that two tasks can use it.
+    /// Splits an outgoing connection into a read half and a write half, so that two tasks can use it.
     pub(crate) fn into_split(self) -> Halves {
         match self.transport {
             Transport::Plain(socket) => {
@@ -136,7 +137,7 @@ impl Stream {
         }
     }
 
-    /// Deregisters an unread stream from its runtime.
+    /// Deregisters the stream from its Tokio runtime. Nothing may have been read from the stream yet.
     pub(crate) fn detach(self) -> io::Result<DetachedStream> {
         self.into_socket()?.into_tcp().into_std().map(DetachedStream)
     }

@@ -23,8 +23,8 @@ impl OpenSockets {
     pub(crate) fn hang_up(&self) -> usize {
         let sockets = self.sockets.lock();
         for descriptor in sockets.iter() {
-            // SAFETY: a socket is open while it is in the list: it is taken out, under this lock,
-            // before it is closed.
+            // SAFETY: every descriptor in the set is open. A descriptor is removed from the set before it is closed,
+            // and removing it needs the lock that is held here.
             #[expect(unsafe_code, reason = "the descriptor belongs to a thread that stands still")]
             let socket = unsafe { BorrowedFd::borrow_raw(*descriptor) };
             if let Err(error) = SockRef::from(&socket).shutdown(std::net::Shutdown::Both) {

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 
 use super::open_sockets::{OpenSockets, Registration};
 
-/// A TCP socket with read-ahead and a handshake size limit for TLS.
+/// A TCP socket for use below TLS. It buffers reads, and limits the size of a client's TLS handshake.
 pub(super) struct Socket {
     // The socket's entry in [`OpenSockets`]. Declared before `tcp`, so that it is removed before the socket closes.
     registration: Option<Registration>,
@@ -19,7 +19,7 @@ pub(super) struct Socket {
     /// The size of each read from the socket. rustls asks for only 4 KiB at a time, and with such small reads the
     /// system calls would cost more than the decryption.
     pub(super) read_bytes: usize,
-    /// Bytes that rustls has not read yet. The buffer is freed when empty.
+    /// Bytes received from the socket that rustls has not read yet. The buffer is freed when it is empty.
     read_ahead: BytesMut,
     /// How many more bytes the client may send before its TLS handshake is rejected as too large. `None` outside a
     /// server-side handshake.

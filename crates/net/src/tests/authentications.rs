@@ -1,4 +1,4 @@
-//! Our client's side against a listener, with SCRAM, delegation tokens and an OAuth provider.
+//! Tests of this crate's SASL client against a real listener, with SCRAM, delegation tokens and an OAuth provider.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::sync::Arc;
@@ -93,7 +93,7 @@ impl Listener {
     }
 }
 
-/// An endpoint that sends its responses in order, and then repeats the last.
+/// A fake OAuth provider endpoint. It sends the given HTTP responses in order, and then repeats the last response.
 struct Endpoint {
     url: String,
     requests: Arc<Mutex<Vec<String>>>,
@@ -112,7 +112,7 @@ impl Endpoint {
         std::thread::spawn(move || {
             for (turn, stream) in socket.incoming().flatten().enumerate() {
                 let response = &responses[turn.min(responses.len() - 1)];
-                // A client may reject the certificate.
+                // Ignore errors, because some tests make the client reject this server's certificate.
                 let _ = match &tls {
                     Some(tls) => {
                         serve(StreamOwned::new(ServerConnection::new(tls.config()).unwrap(), stream), response, &seen)
@@ -139,7 +139,7 @@ fn serve(stream: impl Read + Write, response: &str, seen: &Mutex<Vec<String>>) -
     stream.get_mut().flush()
 }
 
-/// A token that the key `rsa` has signed.
+/// Returns a token endpoint's JSON response. Its access token is signed with the key `rsa` from [`KEYS`].
 fn token_response() -> String {
     format!(r#"{{"access_token": "{}"}}"#, TOKENS.lines().next().unwrap())
 }

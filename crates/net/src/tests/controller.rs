@@ -19,7 +19,7 @@ use tower::ServiceExt;
 use crate::ControllerLimiter;
 use crate::listener::{Acceptor, ListeningSocket, serve_controller};
 
-/// Longer than anything here takes on a busy machine.
+/// A timeout that no step of these tests reaches, even on a busy machine.
 const LIMIT: Duration = Duration::from_secs(60);
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// An empty SETTINGS frame, with which HTTP/2 clients and servers begin.
@@ -34,7 +34,7 @@ fn few_places() -> ControllerLimiter {
     ControllerLimiter::new(8, Duration::from_secs(3600))
 }
 
-/// A listener whose only known address is the voter's. It ends with the test's runtime.
+/// Starts a controller listener whose only known address is [`VOTER`]. The listener ends with the test's runtime.
 fn listen_with(limiter: ControllerLimiter, routes: Routes) -> SocketAddr {
     let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
     let address = socket.local_addr().unwrap();
@@ -60,7 +60,7 @@ fn is_end(read: &io::Result<usize>) -> bool {
     }
 }
 
-/// Whether the other side has not closed the connection, after reading everything that came.
+/// Discards all bytes that have arrived, and returns whether the server still keeps the connection open.
 fn is_open(socket: &TcpStream) -> bool {
     loop {
         let read = socket.try_read(&mut [0; 64]);
@@ -87,7 +87,7 @@ struct Peer {
 }
 
 impl Peer {
-    /// Starts HTTP/2. `None` if the other side does not continue.
+    /// Starts HTTP/2. Returns `None` if the server closes the connection instead of completing the handshake.
     async fn begin(socket: TcpStream) -> Option<Peer> {
         let (mut reader, mut writer) = socket.into_split();
         let begun = async {
@@ -112,7 +112,7 @@ impl Peer {
     }
 }
 
-/// Type, flags and payload of the next frame.
+/// Reads the next HTTP/2 frame, and returns its type, flags and payload.
 async fn frame(reader: &mut OwnedReadHalf) -> io::Result<(u8, u8, Vec<u8>)> {
     let mut head = [0; 9];
     reader.read_exact(&mut head).await?;
@@ -143,7 +143,7 @@ async fn a_peer_that_does_not_complete_the_preface_is_disconnected() {
     let address = listen(ControllerLimiter::new(4096, Duration::from_millis(100)));
     let beginning = async {
         loop {
-            // On a busy machine, the handshake timeout may expire before the peer starts HTTP/2.
+            // Retry, because on a busy machine the handshake timeout may expire before the peer starts HTTP/2.
             if let Some(peer) = Peer::begin(connect(VOTER, address).await).await {
                 return peer;
             }
@@ -156,7 +156,7 @@ async fn a_peer_that_does_not_complete_the_preface_is_disconnected() {
         socket.write_all(&whole[..begun]).await.unwrap();
         until_hung_up_on(&mut socket).await;
     }
-    // The good peer's handshake timeout has passed too, but that peer has started HTTP/2.
+    // `good` is now older than the handshake timeout too. It stays connected, because it started HTTP/2 in time.
     assert!(good.is_served().await);
 }
 
@@ -203,7 +203,7 @@ async fn one_address_does_not_keep_the_others_out() {
         untrusted_clients.push(connect([127, 0, 0, 2], address).await);
     }
     until_hung_up_on(&mut connect([127, 0, 0, 2], address).await).await;
-    // The address of this broker is not known yet.
+    // A broker can connect from another address, even though the limiter does not know that address yet.
     let mut broker = Peer::begin(connect([127, 0, 0, 3], address).await).await.expect("its address has places");
     assert!(broker.is_served().await);
     assert!(untrusted_clients.iter().all(is_open), "open connections stay");

@@ -1,4 +1,4 @@
-//! Both exchanges against a server that sends prepared bytes.
+//! Tests of `Exchange` and `PipelinedExchange` against a server that sends prepared bytes.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const VERSION: i16 = 2;
 const MAX_BYTES: usize = 1000;
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Connects to a server that reads a number of requests, sends `response` and keeps the connection.
+/// Connects to a fake server that reads `requests` requests, sends `response` and keeps the connection open.
 async fn server(requests: usize, response: Vec<u8>) -> Stream {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -29,20 +29,22 @@ use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Repl
 use crate::listener::{Acceptor, ListeningSocket, serve_broker};
 use crate::{GrpcService, ListenerSecurity, NetworkThreads};
 
-/// What the test dispatcher saw and waits for.
+/// The state that a test shares with [`TestDispatcher`]: which requests began and completed, and whether blocked
+/// requests are released.
 #[derive(Default)]
 struct Log {
     begun: Mutex<Vec<u8>>,
     completed: Mutex<Vec<u8>>,
     release: Notify,
     released: Mutex<bool>,
-    /// The results of the next checks of the connection rate quota.
+    /// The results that the next calls of [`Dispatcher::admit`] return.
     admissions: Mutex<VecDeque<Result<(), Duration>>>,
 }
 
-/// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released, `s`ilent, `c`lose,
-/// `b`ig response, `h`old the thread until released, `t`hrottle, `m`ute without a response, `p`anic, `n`ame of the
-/// principal.
+/// A dispatcher for frames of the form `[kind, id, ...]`, padded to 8 bytes. `kind` selects the behavior: `e` echoes
+/// the frame, `s` sends no response, `b` sends 1 MiB, and `n` sends the principal's name. `w` waits for
+/// [`Net::release`] and may overlap, while `h` blocks the thread until then. `t` throttles, and `m` throttles without a
+/// response. `c` and `x` close the connection, and `p` panics.
 #[derive(Clone)]
 struct TestDispatcher {
     log: Arc<Log>,
@@ -189,7 +191,7 @@ pub(super) fn is_closed(socket: &mut TcpStream) -> bool {
     }
 }
 
-/// Waits for a condition; the deadline only ends a test that has failed.
+/// Waits until `condition` holds. Panics after 60 seconds.
 pub(super) fn eventually(what: &str, condition: impl Fn() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !condition() {
@@ -238,7 +240,7 @@ fn produce_overlaps_produce_and_everything_else_waits() {
     let requests = [request(b'w', 1), request(b'w', 2), request(b'w', 3), request(b'e', 4), request(b'w', 5)].concat();
     socket.write_all(&requests).unwrap();
     eventually("three waiting requests begin", || net.log.begun.lock().len() == 3);
-    // A response on a second connection shows that the first was polled, and started no more requests.
+    // Give the server time to start requests 4 and 5 by mistake, by making round trips on a second connection.
     let mut other = net.connect();
     for id in 50..60 {
         other.write_all(&request(b'e', id)).unwrap();
@@ -280,7 +282,7 @@ fn a_connection_that_announces_much_costs_nothing() {
         socket.write_all(&(90i32 << 20).to_be_bytes()).unwrap();
         socket.write_all(&[1; 1024]).unwrap();
     }
-    // Other connections are served meanwhile.
+    // A new connection is served while the 300 incomplete frames are pending.
     let mut socket = net.connect();
     for id in 0..50 {
         socket.write_all(&request(b'e', id)).unwrap();
@@ -295,7 +297,7 @@ fn requests_that_are_sent_ahead_do_not_multiply_unread_responses() {
     let mut socket = net.connect();
     socket.write_all(&Vec::from_iter((0..60).flat_map(|id| request(b'b', id)))).unwrap();
     socket.peek(&mut [0]).unwrap();
-    // A few responses fit into the kernel's buffers.
+    // Some requests do start, because a few responses fit into the kernel's socket buffers.
     assert!(net.log.begun.lock().len() < 30);
     assert!((0..60).all(|id| response(&mut socket)[0] == id));
 }
@@ -327,7 +329,8 @@ fn rejections_end_the_connection_after_what_came_before() {
 fn what_was_sent_before_a_client_hung_up_is_carried_out() {
     let net = serve(config());
     let mut socket = net.connect();
-    // Send more requests than may be in flight. The first blocks the thread until EOF has arrived.
+    // Send more than `max_in_flight_requests` requests. The first request blocks the network thread until the client
+    // has closed its side of the connection.
     let requests: Vec<u8> = (0..200).flat_map(|id| request(if id == 0 { b'h' } else { b's' }, id)).collect();
     socket.write_all(&requests).unwrap();
     socket.shutdown(Shutdown::Write).unwrap();
@@ -388,7 +391,7 @@ fn a_waiting_request_is_not_idleness() {
     let mut waiting = net.connect();
     waiting.write_all(&request(b'w', 1)).unwrap();
     eventually("it begins", || !net.log.begun.lock().is_empty());
-    // Another connection goes idle and is closed: more than the idle time has passed.
+    // Wait until a second, idle connection is closed, which shows that `connections_max_idle` has passed.
     let mut idle = net.connect();
     idle.write_all(&request(b'e', 2)).unwrap();
     response(&mut idle);

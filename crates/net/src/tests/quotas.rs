@@ -1,4 +1,4 @@
-//! Connections of addresses that exceed their quota.
+//! Tests of connections from addresses that exceed `connection_creation_rate`.
 
 use std::io::Write;
 use std::time::Duration;

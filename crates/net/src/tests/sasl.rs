@@ -114,7 +114,7 @@ fn untrusted_clients_may_not_send_much() {
 
 #[test]
 fn a_session_that_is_over_has_to_be_renewed() {
-    // Long enough for a busy machine to respond before the session expires.
+    // The lifetime is long enough that even a busy machine responds before the session expires.
     let lifetime = Duration::from_millis(1_500);
     let net = serve_as(config(), None, Some(Arc::new(server(Some(lifetime)))));
     let mut socket = net.connect();

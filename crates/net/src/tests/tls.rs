@@ -71,7 +71,7 @@ async fn respond(stream: &mut Stream) -> io::Result<Vec<u8>> {
     Ok(body)
 }
 
-/// The principal that a listener's dispatcher sees.
+/// Connects to `port`, and returns the principal that the listener's dispatcher sees for this client.
 async fn principal_at(port: u16, security: &Security) -> io::Result<String> {
     let mut stream = connect(HOST, port, security).await?;
     stream.write_all(&request(b'n', 0)).await?;
@@ -117,7 +117,7 @@ fn missing_foreign_and_expired_certificates_are_rejected_by_name() {
         assert!(error.kind() == ErrorKind::PermissionDenied && error.to_string().contains(why), "{why}: {error}");
     }
     eventually("they are counted", || net.threads.metrics().listeners()[0].1.failed_handshakes.get() == 4);
-    // Each host adds 61 bytes to a handshake, which may have 32 KiB.
+    // Each host name in the client certificate adds 61 bytes to the TLS handshake, which is limited to 32 KiB.
     for (count, is_accepted) in [(300, true), (800, false)] {
         let hosts: Vec<String> = (0..count).map(|number: u32| format!("h{number:050}.example")).collect();
         let hosts: Vec<&str> = hosts.iter().map(String::as_str).collect();
@@ -148,7 +148,8 @@ fn large_requests_and_responses_arrive_whole() {
         let mut stream = connect(HOST, net.address.port(), &keys.client(None, None)).await.unwrap();
         stream.write_u32(u32::try_from(body.len()).unwrap()).await.unwrap();
         stream.write_all(&body).await.unwrap();
-        // The responses exceed the socket's buffer, so that the end of one waits in the TLS buffer.
+        // Request more data than the socket buffer holds, so that the end of a response stays in the server's TLS
+        // buffer until it is flushed.
         stream.write_all(&(0..12).flat_map(|id| request(b'b', id)).collect::<Vec<u8>>()).await.unwrap();
         stream.flush().await.unwrap();
         assert!(respond(&mut stream).await.unwrap() == body);

@@ -31,7 +31,7 @@ fn with_grpc(config: NetworkConfig) -> Net {
     serve_with(config, Some(BoxCloneSyncService::new(service)))
 }
 
-/// Begins HTTP/2, and returns whether the server does too.
+/// Sends the HTTP/2 preface and SETTINGS. Returns whether the server responds with its own SETTINGS frame.
 fn speaks_http2(socket: &mut TcpStream) -> bool {
     let mut frame = [0; 9];
     socket.write_all(&[&PREFACE[..], SETTINGS].concat()).is_ok()
@@ -66,7 +66,7 @@ fn silent_connections_stay_open_until_slots_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
-    // Once a later connection times out, the silent connection is past the timeout too, but is still served.
+    // When the newer connection `begun` times out, `silent` is past the timeout too. `silent` must still be served.
     let mut begun = net.connect();
     begun.write_all(&request(b'e', 1)[..3]).unwrap();
     assert!(is_closed(&mut begun));
@@ -109,7 +109,7 @@ fn at_max_connections_only_brokers_are_accepted() {
     let mut broker = net.connect();
     assert!(speaks_http2(&mut broker), "a broker beyond max.connections");
     let mut broker = net.connect();
-    // API key, version, correlation ID and client ID.
+    // The frame is a request header: API key, version, correlation ID, and a broker's client ID.
     let by_name = frame_of(b"e\x06\0\0\0\0\0\0\0\x08broker-1").into_contiguous();
     broker.write_all(&by_name).unwrap();
     assert!(response_or_end(&mut broker).is_some(), "a broker that speaks Kafka's protocol");
@@ -151,7 +151,7 @@ fn a_storm_of_connects_waits_and_nobody_is_rejected() {
     for (id, socket) in sockets.iter_mut().enumerate() {
         assert!(is_served(socket, id as u8));
     }
-    // After a burst of one second's connections the rate applies, so this lower bound holds on any machine.
+    // At most 20 connections pass in the initial burst. The other 20 take about a second, however fast the machine is.
     assert!(began.elapsed() >= Duration::from_millis(900), "40 connections in {:?}", began.elapsed());
 }
 
@@ -166,8 +166,8 @@ fn an_exhausted_budget_is_reclaimed_from_stalled_clients() {
         socket
     };
     let holders: RefCell<Vec<TcpStream>> = RefCell::new((0..3).map(|_| hold()).collect());
-    // The clients send as much as the server accepts, and then stall. A client that times out on a busy machine starts
-    // again.
+    // Each client sends as much of its frame as the server accepts, and then stalls. On a busy machine, the server may
+    // time a client out early, so that client reconnects.
     eventually("the budget is spent", || {
         for socket in holders.borrow_mut().iter_mut() {
             let written = socket.write(&[1; 64 << 10]);

@@ -5,8 +5,8 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::threads::serve::Accepted;
 
-/// New connections and liveness probes for one network thread. The connection limits bound the queue, because queued
-/// connections count against them.
+/// The queue of new connections and liveness probes for one network thread. The queue needs no bound of its own,
+/// because queued connections already count against the connection limits.
 #[derive(Default)]
 pub(crate) struct Inbox {
     waiting: Mutex<Waiting>,
@@ -21,7 +21,7 @@ struct Waiting {
 }
 
 impl Inbox {
-    /// Passes a connection to the thread. Returns the connection if the thread is ending.
+    /// Queues a connection for the network thread. Gives the connection back as the error if the inbox is closed.
     pub(crate) fn put(&self, accepted: Accepted) -> Result<(), Box<Accepted>> {
         let mut waiting = self.waiting.lock();
         if waiting.closed {
@@ -51,13 +51,14 @@ impl Inbox {
         left
     }
 
-    /// The next connection. `None` means that the thread has to end.
+    /// Waits for the next connection, and responds to liveness probes meanwhile. Returns `None` once the inbox is
+    /// closed.
     pub(crate) async fn next(&self) -> Option<Accepted> {
         loop {
             {
                 let mut waiting = self.waiting.lock();
                 for response in waiting.probes.drain(..) {
-                    // The prober may have stopped waiting.
+                    // Ignore a failed send, which means that the sender of the probe has stopped waiting.
                     let _ = response.send(());
                 }
                 if waiting.closed {

@@ -28,8 +28,8 @@ use crate::threads::serve::{Accepted, serve};
 /// The maximum number of concurrent disk reads for the connections of one network thread.
 const MAX_DISK_READERS: usize = 16;
 
-/// `num.network.threads` threads, each with its own runtime. A thread serves its connections until
-/// they are closed.
+/// The pool of `num.network.threads` network threads, each with its own Tokio runtime. A connection stays on one thread
+/// until it is closed.
 pub struct NetworkThreads {
     shared: Shared,
     threads: Mutex<Vec<NetworkThread>>,
@@ -50,7 +50,7 @@ impl NetworkThreads {
     /// Starts the threads.
     ///
     /// # Errors
-    /// A thread or an event queue cannot be created.
+    /// A thread or its Tokio runtime cannot be created.
     pub fn start(config: NetworkConfig, dispatcher: Arc<dyn Dispatcher>) -> io::Result<NetworkThreads> {
         let shared = Shared::new(dispatcher, config);
         let count = shared.config.num_network_threads.max(1);
@@ -67,13 +67,13 @@ impl NetworkThreads {
     /// their thread.
     ///
     /// # Errors
-    /// A thread or an event queue cannot be created. The new limits still apply.
+    /// A thread or its Tokio runtime cannot be created. The new limits still apply.
     pub fn reconfigure(&self, config: &NetworkConfig) -> io::Result<()> {
         self.shared.limits.reconfigure(config);
         self.shared.rate.set(config.max_connection_creation_rate);
         let mut threads = self.threads.lock();
         let count = config.num_network_threads.max(1);
-        // The list is empty after shutdown, when no thread may be started.
+        // `threads` is empty only after `stop`, and then no thread may be started.
         while !threads.is_empty() && threads.len() < count {
             let next = NetworkThread::start(threads.len(), &self.shared)?;
             threads.push(next);
@@ -110,7 +110,7 @@ impl NetworkThreads {
         &self.shared.rate
     }
 
-    /// Passes a connection to the next thread. Returns false after shutdown.
+    /// Passes a connection to a network thread, in round-robin order. Returns false after shutdown.
     pub(crate) fn assign(&self, accepted: Accepted) -> bool {
         let threads = self.threads.lock();
         let turn = self.next.fetch_add(1, Ordering::Relaxed);
@@ -120,9 +120,9 @@ impl NetworkThreads {
         }
     }
 
-    /// Replaces threads that do not respond within `max_wait` because a request blocks them. Their connections are
-    /// closed, so that clients reconnect to another thread immediately instead of timing out. A replaced thread ends
-    /// when its request returns.
+    /// Replaces each network thread that does not respond to a probe within `max_wait`, because a request blocks it.
+    /// The blocked thread's connections are closed, so that clients reconnect immediately instead of timing out. The
+    /// blocked thread ends when its request returns.
     pub async fn replace_stuck(&self, max_wait: Duration) {
         let probes: Vec<(usize, Arc<Inbox>, _)> = {
             let threads = self.threads.lock();
@@ -182,7 +182,7 @@ impl NetworkThread {
     }
 }
 
-/// Serves new connections until the inbox is closed, and then closes them all.
+/// Serves new connections until the inbox is closed. The thread then ends, which closes all its connections.
 async fn serve_arrivals(inbox: Arc<Inbox>, sockets: Arc<OpenSockets>, shared: Shared) {
     while let Some(accepted) = inbox.next().await {
         tokio::task::spawn_local(serve(accepted, sockets.clone(), shared.clone()));

@@ -1,5 +1,5 @@
-//! The sequence that every connection to a broker or a controller goes through: TLS, SASL in
-//! Kafka's frames, and then Kafka's protocol or HTTP/2.
+//! Serves one incoming connection of a broker or controller: first the TLS handshake, then SASL, and then Kafka's
+//! protocol or HTTP/2.
 
 use std::io;
 use std::sync::Arc;
@@ -33,8 +33,8 @@ pub(crate) struct ListenerState {
     rejections: SharedLogLimiter,
 }
 
-/// A callback that passes an HTTP/2 connection to a gRPC server on another runtime. Its last argument must be kept
-/// until the connection closes, because it counts the connection in the limits and metrics.
+/// A callback that passes an HTTP/2 connection to a gRPC server on another runtime. The last argument is a guard that
+/// counts the connection in the limits and metrics. Keep the guard until the connection closes.
 pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, Box<dyn Send>) + Send + Sync>;
 
 /// Where a listener's HTTP/2 is served.
@@ -62,7 +62,8 @@ impl ListenerState {
         Arc::new(ListenerState { security, http2, metrics, pending_authentications, handshakes, rejections })
     }
 
-    /// Counts a newly accepted connection and prepares to move it to a network thread. The stream must be unread.
+    /// Counts a newly accepted connection and prepares to move it to a network thread. Nothing may have been read from
+    /// `stream` yet.
     pub(crate) fn accept(
         self: &Arc<Self>,
         stream: Stream,
@@ -81,7 +82,8 @@ impl ListenerState {
         match end {
             End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
             End::Idle(_) | End::FirstRequest(_) => tracing::debug!(%client, "closed: {end}"),
-            // Rejected clients reconnect immediately, so rejections go to the rate-limited arm below.
+            // This arm excludes rejected clients, because they reconnect immediately and would flood the log. The next
+            // arm logs them with a rate limit.
             _ if is_known && !matches!(end, End::Frame(FrameError::Tls) | End::Full | End::Silent(_)) => {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }
@@ -183,7 +185,7 @@ async fn begin(
     }
     if let Some(sasl) = security.sasl.clone().filter(|_| previous != Some(PreviousProtocol::Plaintext)) {
         if let Some(mut knows_users) = security.knows_users.clone() {
-            // The sender is dropped early only if the broker stops.
+            // The wait fails only if the sender was dropped, which means that the broker is stopping.
             knows_users.wait_for(|knows| *knows).await.map(drop).map_err(|_| End::Client)?;
         }
         match security.tls.is_none() && security.previous == Some(PreviousProtocol::Plaintext) {
