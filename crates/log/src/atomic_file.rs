@@ -32,8 +32,7 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
     if renamed.is_err()
         && let Err(left) = remove_if_exists(fs, &temporary)
     {
-        // The temporary file is never read; removing it frees space, which matters most on a full
-        // disk.
+        // The error is only logged, because a leftover temporary file is never read. The removal just frees disk space.
         tracing::warn!(error = %left, "could not remove an incomplete temporary file");
     }
     renamed
@@ -42,8 +41,8 @@ pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync
 fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let file = fs.open(temporary, OpenMode::Truncate).context("create", temporary)?;
     file.write_all_at(bytes, 0).context("write", temporary)?;
-    // Some file systems allocate disk space only at the fsync. `sync_context` is not used,
-    // so that a full disk is a transient error: nothing relies on this file yet.
+    // Some file systems allocate disk space only at the fsync. Use `context` instead of `sync_context`, so that a full
+    // disk is a transient error. That is safe, because nothing relies on the temporary file yet.
     if sync { file.sync_data().context("write out", temporary) } else { Ok(()) }
 }
 

@@ -1,12 +1,12 @@
-//! Reads for threads that must not wait for a disk. Bytes that are not in memory are reported, so
-//! that another thread can load them.
+//! Non-blocking reads for threads that must not wait for a disk. A page cache miss is returned as a [`ColdRead`], so
+//! that another thread can load the missing range.
 
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, OnceLock};
 
 use crate::fs::{File, ZeroCopyFile};
 
-/// Bytes of a file that a read needs and that are not in memory.
+/// A byte range of a file that a non-blocking read did not find in the page cache.
 #[derive(Debug, Clone)]
 pub struct ColdRead {
     file: Arc<dyn File>,
@@ -16,10 +16,10 @@ pub struct ColdRead {
 }
 
 impl ColdRead {
-    /// Loads the bytes into the page cache, blocking until they are there. Returns whether a
-    /// non-blocking read is worth retrying: some file systems do not report what is in memory.
+    /// Loads the range into the page cache, blocking until it is loaded. Returns whether to retry the non-blocking
+    /// read: false if loading failed or the file system does not support non-blocking reads.
     pub fn load(&self) -> bool {
-        // After an error the caller falls back to a blocking read, which reports it.
+        // The error can be dropped: the caller falls back to a blocking read, which reports any I/O error.
         self.file.load(self.offset, self.length).is_ok() && self.reports_residency
     }
 }

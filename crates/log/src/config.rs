@@ -7,7 +7,7 @@ pub struct LogConfig {
     pub segment_bytes: u64,
     /// `segment.ms`: a new segment starts when the active segment's records span more than this time.
     pub segment_ms: i64,
-    /// `segment.jitter.ms`: a segment may be rolled up to this much earlier.
+    /// `segment.jitter.ms`: a segment may be rolled up to this long before `segment.ms` has passed.
     pub segment_jitter_ms: i64,
     /// `preallocate`: whether disk space for a full segment is reserved when it is created.
     pub preallocate: bool,
@@ -31,13 +31,12 @@ pub struct LogConfig {
     pub message_timestamp_type: TimestampType,
     /// `producer.id.expiration.ms`: an idle producer is forgotten after this time.
     pub producer_id_expiration_ms: i64,
-    /// The maximum number of producers whose state is kept, not counting those with an open transaction. The least
-    /// recently active are evicted first. Kafka has no such limit.
+    /// The maximum number of producers whose state is kept, not counting producers with an open transaction. The least
+    /// recently active producers are evicted first. Kafka has no such limit.
     pub max_producer_ids: usize,
     /// Whether `cleanup.policy` includes `compact`, which keeps only the newest record of each key.
     pub compact: bool,
-    /// `min.cleanable.dirty.ratio`: a log is compacted when more than this share of it (0 to 1) is
-    /// not compacted yet.
+    /// `min.cleanable.dirty.ratio`: a log is compacted when its uncompacted share (0 to 1) exceeds this ratio.
     pub min_cleanable_dirty_ratio: f64,
     /// `min.compaction.lag.ms`: records are not compacted before this age.
     pub min_compaction_lag_ms: i64,
@@ -48,11 +47,11 @@ pub struct LogConfig {
     pub delete_retention_ms: i64,
     /// `file.delete.delay.ms`: how long the files of deleted segments are kept.
     pub file_delete_delay_ms: i64,
-    /// The most bytes of recent batches cached for reads at the tail. Not a Kafka setting; see
-    /// [`crate::CacheBudget`].
+    /// The size limit of the tail cache, which serves reads of the most recent batches from memory. This is not a Kafka
+    /// setting; see [`crate::CacheBudget`].
     pub tail_cache_bytes: usize,
-    /// If there is no journal, an append must be at least this large for its write to be deferred to the next flush.
-    /// This is not a Kafka setting; see [`crate::Log::defer_writes`].
+    /// The minimum size of an append whose file write is deferred to the next flush. Applies only if the log directory
+    /// has no journal. This is not a Kafka setting; see [`crate::Log::defer_writes`].
     pub defer_from_bytes: usize,
 }
 

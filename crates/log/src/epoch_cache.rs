@@ -38,13 +38,14 @@ impl EpochCache {
         self.entries.last().copied()
     }
 
-    /// Returns whether `epoch` may start or continue at the log's end.
+    /// Returns whether batches with `epoch` may be appended, that is, whether `epoch` is not older than the latest
+    /// epoch.
     pub(crate) fn accepts(&self, epoch: LeaderEpoch) -> bool {
         self.latest().is_none_or(|latest| epoch >= latest.epoch)
     }
 
-    /// Records that `epoch` starts at `start_offset`, the log's end. Does nothing if the epoch is
-    /// the current one, and replaces epochs that wrote nothing. Returns whether an entry was added.
+    /// Records that `epoch` starts at `start_offset`, which is the log end offset. Does nothing if `epoch` is already
+    /// the latest epoch. A previous epoch that has no batches is replaced. Returns whether an entry was added.
     ///
     /// The caller has checked [`EpochCache::accepts`].
     pub(crate) fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
@@ -94,8 +95,8 @@ impl EpochCache {
     }
 
     /// Returns the largest epoch at or below `requested`, and its end offset (KIP-279). If `requested` is older than
-    /// all known epochs, its records are deleted. The result is then `requested` and the start offset of the oldest
-    /// known epoch, which is where the follower must continue.
+    /// all known epochs, the log no longer has its records. In that case, returns `requested` with the start offset of
+    /// the oldest known epoch, from which the follower must continue.
     pub(crate) fn end_offset_for(
         &self,
         requested: LeaderEpoch,
@@ -137,8 +138,8 @@ mod tests {
         assert_eq!(EpochCache::default().end_offset_for(LeaderEpoch(1), 50), None);
     }
 
-    /// The case of KIP-279: after two quick leader changes one request is not enough. Each response
-    /// must lead the follower to an older epoch or a lower offset until the logs agree.
+    /// Tests the scenario of KIP-279: after two quick leader changes, a follower needs several OffsetForLeaderEpoch
+    /// requests to find where the logs diverge. Each response must move it to an older epoch or a lower offset.
     #[test]
     fn logs_that_diverged_twice_find_their_common_offset() {
         let leader = cache(&[(1, 0), (2, 10), (5, 14)]);

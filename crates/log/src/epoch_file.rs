@@ -12,8 +12,8 @@ use crate::fs::{FileSystem, OpenMode, read_full_at};
 
 pub(crate) const EPOCH_FILE_NAME: &str = "leader-epoch-checkpoint";
 
-/// A log's `leader-epoch-checkpoint` file. Flushes write it without the log's lock and can overtake each other, so each
-/// write carries an in-memory version number, and a write with an outdated version is skipped.
+/// A log's `leader-epoch-checkpoint` file. Flushes write the file without the log's lock, so their writes can run out
+/// of order. Each write therefore carries an in-memory version number, and a write with an outdated version is skipped.
 #[derive(Debug)]
 pub(crate) struct EpochFile {
     path: PathBuf,
@@ -31,8 +31,8 @@ impl EpochFile {
         EpochFile { path: directory.join(EPOCH_FILE_NAME), versions: Mutex::default() }
     }
 
-    /// Reads the file. Returns `None` if it is missing, invalid, or empty as Kafka creates it; the epochs are then
-    /// rebuilt from the batches.
+    /// Reads the file. Returns `None` if it is missing, invalid or empty (Kafka creates it empty). The caller then
+    /// rebuilds the epochs from the batches.
     pub(crate) fn read(&self, fs: &dyn FileSystem) -> Result<Option<EpochCache>, StorageError> {
         let Some(bytes) = read_small(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
@@ -82,9 +82,8 @@ impl EpochFile {
     ) -> Result<(), StorageError> {
         let mut versions = self.versions();
         if version > versions.written {
-            // A power cut before the sync may leave an empty or torn file. The epochs are then
-            // rebuilt from the batches. That loses only epochs that wrote nothing, which is harmless
-            // (see `assign_epoch_start`).
+            // A power failure before the sync may leave an empty or torn file. Recovery then rebuilds the epochs from
+            // the batches, and loses only epochs without batches, which is harmless (see `Log::assign_epoch_start`).
             let text = format_checkpoint(entries.iter());
             if !self.extend_in_place(fs, &text)? {
                 write_renamed(fs, &self.path, text.as_bytes(), false)?;
@@ -94,9 +93,9 @@ impl EpochFile {
         Ok(())
     }
 
-    /// Overwrites the file in place if `text` only appends entries, and returns whether it did. Every replica appends
-    /// an entry after a leader change, and this costs a tenth of replacing the file. A torn write is detectable:
-    /// existing entries do not move, so it leaves a wrong count or an incomplete line.
+    /// Overwrites the file in place if `text` only adds entries at the end, and returns whether it did. This costs a
+    /// tenth of replacing the file, which matters because every replica adds an entry after a leader change. The
+    /// existing entries do not move, so a torn write is detected by a wrong count or an incomplete line.
     fn extend_in_place(&self, fs: &dyn FileSystem, text: &str) -> Result<bool, StorageError> {
         let file = match fs.open(&self.path, OpenMode::ReadWrite) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),

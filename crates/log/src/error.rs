@@ -28,15 +28,15 @@ impl StorageError {
         StorageError { is_sync: true, ..StorageError::new("sync", path, source) }
     }
 
-    /// Returns whether a write failed because the disk is full. Its outcome is certain, so it can be retried once there
-    /// is space. A *sync* that fails for lack of space is like any other failed sync: the content of the disk is
+    /// Returns whether a write failed because the disk is full. Such a write can be retried once there is space.
+    /// Returns false for a failed *sync*, even on a full disk, because any failed sync leaves the content of the disk
     /// unknown.
     pub fn is_out_of_space(&self) -> bool {
         is_out_of_space(&self.source) && !self.is_sync
     }
 
-    /// Returns whether a file could not be opened because the process or the system has too many open files. This says
-    /// nothing about the disk, and nothing was done, so the operation can be retried.
+    /// Returns whether a file could not be opened because the process or the system has too many open files. This is
+    /// not a disk failure and changes nothing, so the operation can be retried.
     pub fn is_out_of_files(&self) -> bool {
         is_out_of_files(&self.source)
     }
@@ -70,7 +70,7 @@ impl From<StorageError> for io::Error {
     }
 }
 
-/// Returns advice for errors that come from the node's setup and not from the disk.
+/// Returns advice to append to the message of an error caused by file permissions or the open file limit.
 fn setup_advice(error: &io::Error) -> &'static str {
     match Errno::from_io_error(error) {
         Some(Errno::ACCESS) => "; the node's user must own the log directory and all files in it (chown -R)",
@@ -130,8 +130,8 @@ pub enum LogError {
         path.display()
     )]
     CaseConflict { path: PathBuf, existing: String },
-    /// Flushed data is corrupt or missing. Nothing was truncated: restore the replica from another one,
-    /// or move its directory away.
+    /// Flushed data is corrupt or missing. Nothing was truncated. The operator must restore the data from another
+    /// replica, or move the partition's directory away.
     #[error(
         "{} is corrupt at position {position} (offset {offset}), below its recovery point {recovery_point}: \
          {reason}; the file was left as it is, restore this replica from another one",
@@ -216,12 +216,12 @@ pub enum AppendError {
         /// `segment.bytes`, but at most 2 GiB.
         limit: u64,
     },
-    /// An idempotent producer skipped sequence numbers, or repeated a batch too old to be
-    /// recognised.
+    /// An idempotent producer skipped sequence numbers, or retried a batch that is too old to be recognized as a
+    /// duplicate.
     #[error("producer {producer_id} sent sequence {got} where {expected} was expected")]
     OutOfOrderSequence {
         producer_id: ProducerId,
-        /// The sequence that would follow the last one in the log.
+        /// The sequence number that follows the producer's last sequence number in the log.
         expected: i32,
         /// The batch's first sequence.
         got: i32,
@@ -238,7 +238,7 @@ pub enum AppendError {
     /// The append has a lower leader epoch than the latest one in the log.
     #[error("leader epoch {got} is below epoch {latest}, which the log already has")]
     StaleLeaderEpoch { latest: LeaderEpoch, got: LeaderEpoch },
-    /// A follower received batches that do not continue its log.
+    /// A follower received a batch that starts below the expected next offset.
     #[error("batch starts at offset {got} but the log ends at {expected}")]
     UnexpectedOffset { expected: Offset, got: Offset },
     /// A file operation failed, or the log is already offline. A transient error leaves the log online.
@@ -268,7 +268,7 @@ pub enum ReadError {
     /// The offset is before the log's start or after its end.
     #[error("offset {offset} is outside the log, which covers {start} to {end}")]
     OutOfRange { offset: Offset, start: Offset, end: Offset },
-    /// The stored bytes are not the batch that was written.
+    /// A stored batch is corrupt.
     #[error("{} holds no valid batch at position {position}: {source}", path.display())]
     Corrupt { path: PathBuf, position: u64, source: BatchError },
     /// The read failed, or the log is offline.

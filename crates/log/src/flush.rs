@@ -15,20 +15,20 @@ use crate::storage::LogStorage;
 /// The files that one flush of a log has to sync. Created under the log's lock and synced without
 /// it.
 ///
-/// Call `Log::begin_flush`, then [`FlushTicket::sync`] on any thread, then `Log::complete_flush`. A
-/// ticket may be dropped: the next one covers the same files.
+/// Call `Log::begin_flush`, then [`FlushTicket::sync`] on any thread, then `Log::complete_flush`. Dropping a ticket is
+/// safe, because the log's next ticket includes the same files.
 #[derive(Debug)]
 pub struct FlushTicket {
     pub(crate) storage: LogStorage,
     /// The ticket makes everything below this offset durable.
     pub(crate) upto: Offset,
-    /// The log's generation when the flush started: a truncation invalidates the ticket.
+    /// The value of `Log::generation` when the flush started. A truncation changes it, which invalidates the ticket.
     pub(crate) generation: u64,
     pub(crate) files: Vec<TicketFile>,
     /// Index and snapshot files of segments rolled since the last flush.
     pub(crate) side_files: Vec<PathBuf>,
-    /// Set if the log's directory needs an fsync because files were created, renamed or removed. The value is the log's
-    /// count of such changes when the flush began, which tells the log which changes this flush covers.
+    /// Set if the log's directory needs an fsync because files were created, renamed or removed. Holds the value of
+    /// `Log::names_changed` when the flush began, so that the log knows which of these changes the flush covers.
     pub(crate) names: Option<u64>,
     /// Whether the log's directory is new, so its parent directory must be synced too.
     pub(crate) is_new: bool,
@@ -37,8 +37,8 @@ pub struct FlushTicket {
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
 
-/// Remembers a log's failed fsync, so that later flushes fail too. The mutex is held during each fsync, because the
-/// kernel reports a failure only once and another thread's fsync of the same file would succeed.
+/// Remembers a log's failed fsync, so that later flushes fail too. The mutex is held during each fsync. The kernel
+/// reports a failure only once, so without the mutex a concurrent fsync of the same file could wrongly succeed.
 pub(crate) type SyncFailure = Mutex<Option<StorageError>>;
 
 #[derive(Debug)]
@@ -47,7 +47,8 @@ pub(crate) struct TicketFile {
     pub(crate) size: u64,
     pub(crate) path: PathBuf,
     pub(crate) file: Arc<dyn File>,
-    /// Deferred appends that this flush must write before it syncs the file.
+    /// Appends that are still only in memory (see `Log::defer_writes`). This flush writes them before it syncs the
+    /// file.
     pub(crate) writes: Option<DueWrites>,
 }
 
@@ -59,12 +60,13 @@ pub(crate) struct TicketEpochs {
 }
 
 impl FlushTicket {
-    /// Everything below this offset is durable once this flush is complete.
+    /// Returns the offset below which all records are durable once this flush is complete.
     pub fn upto(&self) -> Offset {
         self.upto
     }
 
-    /// Returns the size of the deferred appends that the ticket writes.
+    /// Returns the size of the appends that are still only in memory, and that this flush writes (see
+    /// `Log::defer_writes`).
     pub fn deferred_bytes(&self) -> usize {
         self.files.iter().flat_map(|file| &file.writes).map(DueWrites::bytes).sum()
     }
@@ -77,9 +79,9 @@ impl FlushTicket {
         }
     }
 
-    /// Syncs the ticket's files one by one; `dir::LogDirectory::begin_syncs` starts the syncs of several logs together.
-    /// This can take long, so call it where blocking is allowed. A second call returns the first outcome, because a
-    /// second sync after an error proves nothing.
+    /// Syncs the ticket's files one by one, blocking until they are durable. To overlap the syncs of several logs, call
+    /// `LogDirectory::begin_syncs` first. A second call returns the first call's result, because an fsync that succeeds
+    /// after a failed one does not prove that the data is durable.
     ///
     /// # Errors
     /// Returns the first I/O error. Unless the error is transient, `Log::complete_flush` then takes the log offline.
@@ -105,8 +107,8 @@ impl FlushTicket {
 
     /// Records that the whole volume was synced after [`FlushTicket::write_out`].
     pub(crate) fn on_volume_synced(&self) {
-        // If an earlier fsync of this log failed, fail this flush too. A volume sync reports failed write-backs, but an
-        // fsync can also fail for other reasons.
+        // If an earlier fsync of this log failed, fail this flush too. The successful volume sync rules out only failed
+        // write-backs, and the fsync may have failed for another reason.
         let failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some(error) = failure {
             self.outcome.get_or_init(|| Err(error));

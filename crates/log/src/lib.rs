@@ -1,5 +1,5 @@
-//! One partition's log in Kafka's file format: segments, sparse indexes, producer snapshots and the
-//! leader epoch checkpoint; and the shared files of a log directory, with its journal.
+//! Stores each partition's log in Kafka's file format: segments, sparse indexes, producer snapshots and the leader
+//! epoch checkpoint. Also manages the files that the logs of a log directory share, including the write-ahead journal.
 //!
 //! The code is synchronous. The broker keeps each [`Log`] behind a lock of its own; shared state, such
 //! as the [`Journal`], has internal locks. All I/O goes through [`fs::FileSystem`], so the simulator
@@ -26,47 +26,48 @@
 //!   the next startup recovers it as after a crash.
 //! - Four file descriptors are reserved before a change with several steps.
 //! - A temporary file whose fsync fails is discarded. Nothing relies on it before its rename.
-//! - State that may lag on disk (leader epochs after a truncation, producers after a reset) is
-//!   written by the next flush. If a truncation removes no records, the next append writes the
-//!   epochs.
+//! - Some state may reach the disk only with the next flush: the leader epochs after a truncation, and the producer
+//!   state after a reset. If a truncation removes no records, the next append writes the leader epochs.
 //!
-//! **Journal replay overwrites segment positions without reading them.** Any operation that puts other bytes there must
-//! first call [`Journal::forget`]: truncation, a reset, compaction, a repair, creating a replica, and promoting a
-//! future replica. A log releases its journal entries only after an fsync of its own files. The recovery point covers
-//! only data that is synced in the segments.
+//! **Journal replay overwrites segment bytes without checking them.** Any operation that puts different bytes at the
+//! same positions must first call [`Journal::forget`]: truncation, a reset, compaction, a repair, creating a replica,
+//! and promoting a future replica. A log's journal entries are discarded only after an fsync of its segments. The
+//! recovery point covers only data that is synced in the segments.
 //!
 //! **Checkpoint files identify partitions by name and may be older than the log.** After a truncation or reset, the
 //! log's `recovery-point-cap` file limits the checkpointed offsets that are trusted. A new log start offset is durable
 //! only once the removal of `recovery-point-cap` is synced. A log that is reset to a later offset removes its newest
 //! segments first, so that a crash never exposes deleted records.
 //!
-//! **A leader epoch that starts in an offset gap** is recorded at the start of the gap, whereas Kafka records it at the
-//! batch. A start offset that is too early only makes a follower fetch more; a start offset that is too late would let
-//! a former leader keep uncommitted records. A log that is truncated within a gap ends at its last batch.
+//! **A leader epoch whose first batch follows an offset gap** is recorded at the start of the gap, whereas Kafka
+//! records it at that batch. An epoch start offset that is too early only makes a follower fetch more, but one that is
+//! too late would let a former leader keep uncommitted records. A log that is truncated within a gap ends at its last
+//! batch.
 //!
-//! **A checkpoint entry proves that a replica existed.** The checkpoint is written within 100 ms of a log's first
-//! flush. The entry of a replica that failed to open stays until the replica is replicated again. Writing the
-//! checkpoint visits all replicas. While many logs get their first records, the delay is therefore up to 100 ms per
-//! 1,000 replicas on the broker, and at most the regular interval of 5 s.
+//! **A checkpoint entry proves that a replica existed.** The checkpoint is therefore written within 100 ms of a log's
+//! first flush. Writing it visits all replicas, so while many logs get their first records, the delay grows to 100 ms
+//! per 1,000 replicas on the broker, up to the regular interval of 5 s. The entry of a replica that failed to open
+//! stays until the replica is replicated again.
 //!
 //! # Recovery from inconsistent files
 //!
-//! - Of two conflicting batches, the corrupt one is the one after a gap, or the one with a leader
-//!   epoch that the log never had.
-//! - A gap between segments means a lost segment, unless Kafka's compaction may have left it: the producer snapshot
-//!   after the gap is Kafka's, or there is none and the preceding segment is compacted. Raftsman never adds its
-//!   snapshot trailer (see `producer::snapshot`) to a snapshot after such a gap.
-//! - An index entry with the position of an earlier batch is valid. Kafka indexes batches that it
-//!   appends together by the first position and the last offset.
+//! - If two batches conflict, the corrupt batch is the one that follows an offset gap, or the one whose leader epoch
+//!   the log never had.
+//! - An offset gap between segments means a lost segment, unless Kafka's compaction may have left the gap. That is
+//!   assumed if Kafka wrote the producer snapshot after the gap, or if there is no such snapshot and the preceding
+//!   segment is compacted. Raftsman's snapshots are recognized by their trailer (see `producer::snapshot`), which is
+//!   never added to a snapshot after such a gap.
+//! - An offset index entry may point to a batch before the one that has its offset. When Kafka appends several batches
+//!   together, it indexes the position of the first batch with the offset of the last.
 //! - A batch after a gap is corrupt if the index has another batch at that position and the following offsets are out
 //!   of order.
-//! - A `.swap` file is trusted only if it ends where another segment begins.
+//! - A `.swap` file is trusted only if its end offset is the base offset of another segment.
 //! - Of two overlapping segments, the later one is removed if a third segment begins where the earlier one ends and no
 //!   flushed data is affected.
 //! - If several batches contradict `leader-epoch-checkpoint`, the batches are trusted: after a
 //!   power failure the file may be older than they are.
-//! - If one batch contradicts that file and the following ones do not, the batch is corrupt: no
-//!   batch is written before its epoch is in the file.
+//! - If only one batch contradicts `leader-epoch-checkpoint`, that batch is corrupt, because no batch is written before
+//!   its epoch is in the file.
 //! - A segment in a legacy format is recognized by a complete message with a valid checksum, and
 //!   converted. An incomplete write that only resembles such a message is truncated.
 

@@ -1,8 +1,8 @@
-//! Access to `meta.properties`, which has two writers. The node writes the directory's identity, and the journal writes
-//! a mark that shows that a journal exists.
+//! Access to `meta.properties`, which has two writers. The node writes the cluster, node and directory ids. The journal
+//! adds the mark `+journal` while journal files exist.
 //!
-//! The mark is a suffix of the version. Kafka and releases without a journal reject such a version,
-//! so they cannot open a directory whose segments lack flushed records.
+//! The mark is a suffix of the `version` value. Kafka and Raftsman releases without a journal reject such a version, so
+//! they cannot open a directory whose flushed records may exist only in the journal.
 
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
@@ -17,8 +17,8 @@ const JOURNAL_MARK: &str = "+journal";
 /// they reject the version at startup.
 const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)";
 
-/// Serializes writes of the file. The lock is global, because the node writes without access to the
-/// directory's journal, and writes are rare.
+/// Serializes all writes of `meta.properties`. The lock is global because the node writes the file without access to
+/// the directory's `Journal`. Writes are rare, so contention does not matter.
 static WRITING: Mutex<()> = Mutex::new(());
 
 /// Replaces `meta.properties` durably, preserving the `+journal` mark on its version.

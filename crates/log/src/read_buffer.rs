@@ -13,7 +13,8 @@ const MAX_SPARE_BYTES: usize = 8 << 20;
 pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
 
 pub(crate) struct BufferPool {
-    /// The unused buffers, most recently used last. Those are reused first, because they may still be in a CPU cache.
+    /// The unused buffers, most recently used last. The last fitting buffer is reused first, because it may still be in
+    /// a CPU cache.
     spare: Mutex<Vec<Vec<u8>>>,
 }
 
@@ -34,8 +35,8 @@ impl BufferPool {
         Ok(Bytes::from_owner(buffer).slice(..filled))
     }
 
-    /// Takes a pooled buffer that is at most a quarter larger than `length`, because memory limits
-    /// count a response's bytes and not its buffer.
+    /// Takes a pooled buffer that is at most a quarter larger than `length`. A larger buffer would evade the memory
+    /// limits, which count only a response's length and not its buffer's capacity.
     fn take(&self, length: usize) -> Option<Vec<u8>> {
         let mut spare = self.spare_for(length)?;
         let fitting = spare.iter().rposition(|memory| (length..=length + length / 4).contains(&memory.len()))?;
@@ -80,7 +81,8 @@ mod tests {
 
     const MIB: usize = 1 << 20;
 
-    /// Fills the beginning of a buffer. Also returns the first byte that the buffer had before.
+    /// Simulates a read of `text` into a pooled buffer. Returns the result and the buffer's first byte before the read,
+    /// which shows whether the buffer was reused.
     fn read(pool: &'static BufferPool, length: usize, text: &str) -> (Bytes, u8) {
         let mut before = 0;
         let bytes = pool.read(length, |buffer| {

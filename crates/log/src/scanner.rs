@@ -9,8 +9,8 @@ use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, read_full_at};
 
-/// Iterates over the batches of a segment file. Reads in blocks and skips batch bodies outside of
-/// the current block, so reading headers is cheap if batches are large.
+/// Iterates over the batches of a segment file, which it reads in blocks. A batch body that extends beyond the current
+/// block is read only on request, so scanning the headers of large batches is cheap.
 pub(crate) struct BatchScanner<'a> {
     file: &'a dyn File,
     path: &'a Path,
@@ -49,7 +49,7 @@ impl<'a> BatchScanner<'a> {
         self.position
     }
 
-    /// Parses the header at the position without moving.
+    /// Parses the batch header at the current position without advancing.
     pub(crate) fn header(&mut self) -> Result<Scanned<BatchHeader>, StorageError> {
         let remaining = (self.end - self.position) as usize;
         if remaining == 0 {
@@ -75,8 +75,8 @@ impl<'a> BatchScanner<'a> {
         self.bytes(header.size_in_bytes())
     }
 
-    /// Returns the message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a
-    /// crash nor corruption produces such a message. The position does not advance.
+    /// Returns the legacy (v0 or v1) message at the current position without advancing, if it is complete and has a
+    /// valid CRC. The CRC proves that the bytes are a real message, and not a torn or corrupt batch.
     pub(crate) fn legacy_message(&mut self) -> Result<Option<StoredMessage>, StorageError> {
         let Scanned::Bad(BatchError::LegacyMagic(_)) = self.header()? else { return Ok(None) };
         let prefix = self.bytes(BATCH_PREFIX_BYTES)?;
@@ -88,9 +88,9 @@ impl<'a> BatchScanner<'a> {
         Ok(StoredMessage::parse(&self.bytes(size)?).ok().filter(|message| message.crc_is_valid))
     }
 
-    /// Advances from an index entry's position to the batch that ends at the entry's `last_offset`, and
-    /// returns its header, or `None` if the entry is wrong. That can be a later batch: if Kafka appends
-    /// several batches in one write, the entry has the position of the first and the offset of the last.
+    /// Advances from an index entry's position to the batch that ends at the entry's `last_offset`. Returns that
+    /// batch's header, or `None` if the entry is wrong. Several batches may have to be skipped: if Kafka appends
+    /// several batches in one write, it indexes the position of the first batch with the offset of the last.
     pub(crate) fn seek_indexed(&mut self, last_offset: Offset) -> Result<Option<BatchHeader>, StorageError> {
         while let Scanned::Batch(header) = self.header()? {
             if header.last_offset() >= last_offset {
@@ -141,7 +141,7 @@ pub(crate) struct WalkEnd {
 /// What to check of each batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CheckDepth {
-    /// The header only, for batches that are known to be valid.
+    /// Checks only the header. Use this for batches that are known to be valid.
     Headers,
     Crc,
 }
@@ -155,9 +155,10 @@ pub(crate) struct KnownBounds<'a> {
     pub(crate) first_offset: Option<Offset>,
     /// The upper bound for the end offset of the last batch.
     pub(crate) end: Offset,
-    /// Whether `end` is certain. If not, batches may end later where there are signs of compaction.
+    /// Whether `end` is known to be correct. If not, the batches may extend beyond `end`, provided that the segment
+    /// shows signs of compaction.
     pub(crate) end_is_certain: bool,
-    /// The leader epoch of the batch that follows the last one, if any.
+    /// The leader epoch of the first batch after the scanned range, if any.
     pub(crate) next_epoch: Option<LeaderEpoch>,
     /// The log's epochs according to the checkpoint file.
     pub(crate) epochs: Option<&'a EpochCache>,
@@ -190,12 +191,12 @@ const TOO_HIGH: &str = "it follows a gap and ends after the log's end";
 struct OrderCheck<'a> {
     known: KnownBounds<'a>,
     expected: Option<Offset>,
-    /// Position and offset of the last batch, if it follows a gap.
+    /// The file position and base offset of the most recently checked batch, if that batch follows an offset gap.
     after_gap: Option<(u64, Offset)>,
     /// The current leader epoch, with position and offset of its first batch.
     epoch: Option<(LeaderEpoch, u64, Offset)>,
-    /// The number of batches whose epoch contradicts the checkpoint file. `unknown_epoch` is set if
-    /// the latest batch is one of them.
+    /// The number of batches whose leader epoch contradicts `leader-epoch-checkpoint`. If the most recently checked
+    /// batch is one of them, `unknown_epoch` holds its position and base offset.
     unknown_epochs: usize,
     unknown_epoch: Option<(u64, Offset)>,
     shows_compaction: bool,
@@ -250,8 +251,8 @@ impl<'a> OrderCheck<'a> {
         Ok(())
     }
 
-    /// Decides which batch is corrupt when the leader epoch decreases. Returns the first batch of the earlier, higher
-    /// epoch if the leader epoch checkpoint contradicts that batch.
+    /// Decides which batch is corrupt when the leader epoch decreases. Returns the first batch with the higher epoch if
+    /// `leader-epoch-checkpoint` contradicts that batch, and `None` otherwise.
     fn epoch_too_high(&self) -> Option<InvalidBatch> {
         let (last, suspect, offset) = self.epoch?;
         let is_known = self.known.epochs.is_none_or(|epochs| epochs.epoch_of(offset) == Some(last));

@@ -16,8 +16,9 @@ use crate::storage::LogStorage;
 /// indexes are renamed too.
 const SUFFIXES: [&str; 4] = ["index", "timeindex", "txnindex", "log"];
 
-/// The files of one segment in a state marked by a suffix: `.cleaned` while compaction writes them, `.swap` from their
-/// completion until they replace the originals, `.deleted` after they were replaced or deleted.
+/// The files of one segment. A suffix of the file names marks their state: `.cleaned` while compaction writes them,
+/// `.swap` while they are complete and wait to replace the originals, and `.deleted` once they were replaced or
+/// deleted.
 #[derive(Debug)]
 pub(crate) struct CleanedFiles<'a> {
     pub(crate) storage: &'a LogStorage,
@@ -32,8 +33,7 @@ impl CleanedFiles<'_> {
     /// Renames the files from one state (`.cleaned`, `.swap`, `.deleted` or none) to another.
     /// Missing files are skipped: not every segment has all of them.
     ///
-    /// A longer name may need disk space. If there is none, files already renamed get their old
-    /// names back.
+    /// A rename to a longer name may need disk space. If one rename fails, the earlier renames are undone.
     pub(crate) fn rename(&self, from: &str, to: &str) -> Result<RenamedFiles, StorageError> {
         let mut renamed = RenamedFiles::default();
         for suffix in SUFFIXES {
@@ -65,8 +65,9 @@ impl RenamedFiles {
         self.0.append(&mut later.0);
     }
 
-    /// Rolls the renames back after `error` and returns `error`, made permanent if the rollback fails. The rollback can
-    /// fail if an earlier segment had the same `.deleted` name, and its delayed removal has removed the renamed file.
+    /// Undoes the renames after `error` and returns `error`. If undoing fails, the returned error is permanent instead
+    /// of transient. Undoing can fail because the delayed removal of an earlier segment with the same `.deleted` name
+    /// may have removed a renamed file.
     pub(crate) fn undo(&self, storage: &LogStorage, error: StorageError) -> StorageError {
         let undone = self.0.iter().rev().try_for_each(|(from, to)| storage.fs.rename(to, from));
         if undone.is_ok() { error } else { error.into_permanent() }
@@ -86,8 +87,8 @@ pub struct CleanedGroup {
     pub(crate) base_offset: Offset,
     /// Base offsets and sizes of the segments that the compacted segment replaces.
     pub(crate) replaces: Vec<(Offset, u64)>,
-    /// The log's generation and compaction count when this compaction started. The swap is rejected if either has
-    /// changed.
+    /// The value of `Log::compaction_generation` when this compaction started. The log rejects the swap if the value
+    /// has changed since.
     pub(crate) generation: (u64, u64),
     /// Whether disk space is low, so the replaced files must be removed without waiting for `file.delete.delay.ms`.
     pub(crate) needs_space: bool,
@@ -101,8 +102,8 @@ impl CleanedGroup {
 }
 
 impl Drop for CleanedGroup {
-    /// Removes the compacted segment's files if they were not swapped in, as reopening the log would. If the files may
-    /// be the only copy of the records, `Log::swap` prevents the removal by clearing `segment`.
+    /// Removes the compacted segment's files if they were not swapped in. If the files may be the only copy of the
+    /// records, `Log::swap` prevents the removal by clearing `segment`.
     fn drop(&mut self) {
         if self.segment.is_some() {
             let files = CleanedFiles { storage: &self.storage, base_offset: self.base_offset };
@@ -138,8 +139,8 @@ impl<'a> CleanedWriter<'a> {
         now: WallTime,
     ) -> Result<CleanedWriter<'a>, StorageError> {
         let files = CleanedFiles { storage, base_offset };
-        // Remove what is left of an earlier attempt, because not every segment overwrites all four
-        // files.
+        // Remove the files of an earlier attempt first. This attempt may not overwrite all of them, because not every
+        // segment has every index file.
         [".swap", ".cleaned"].iter().try_for_each(|state| files.remove(state))?;
         let path = files.path("log", ".cleaned");
         let file = storage.fs.open(&path, OpenMode::Truncate).context("create", &path)?;
@@ -174,11 +175,11 @@ impl<'a> CleanedWriter<'a> {
         Ok(())
     }
 
-    /// Completes the files and syncs them.
+    /// Writes the remaining batches and the index files, and syncs all files.
     pub(super) fn finish(mut self) -> Result<Segment, StorageError> {
         self.write_buffer()?;
-        // `sync_context` is not used, so that a full disk is a transient error: nothing
-        // relies on these files yet, so they are removed and the log is unchanged.
+        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
+        // `.cleaned` files yet: after an error they are removed and the log is unchanged.
         self.file.sync_data().context("write out", &self.path)?;
         let base_offset = self.segment.base_offset;
         let files = CleanedFiles { storage: self.storage, base_offset };

@@ -30,7 +30,7 @@ pub enum CompactionError {
 }
 
 impl CompactionError {
-    /// Classifies a failed read: a missing file means that the log has changed.
+    /// Converts the error of a segment read. `NotFound` becomes `Superseded`, because the log has removed the segment.
     pub(crate) fn reading(error: StorageError) -> CompactionError {
         match error.source.kind() {
             ErrorKind::NotFound => CompactionError::Superseded,

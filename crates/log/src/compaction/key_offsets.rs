@@ -23,7 +23,8 @@ struct KeySlot {
 const SLOT_BYTES: usize = size_of::<KeySlot>();
 
 impl KeyOffsets {
-    /// Allocates slots for as many keys as fit `bytes` at `load_factor`, but for no more than `max_records`.
+    /// Creates a table of at most `bytes` that is filled up to `load_factor`. The table is smaller if that suffices for
+    /// `max_records` keys.
     pub(crate) fn new(bytes: usize, load_factor: f64, max_records: u64, hash_key: &[u8; 16]) -> KeyOffsets {
         let load_factor = load_factor.clamp(0.1, 0.95);
         let wanted = (max_records as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
@@ -37,7 +38,8 @@ impl KeyOffsets {
         }
     }
 
-    /// Adds a record. Returns false and changes nothing if the key is new and the table is full.
+    /// Records that `key` occurs at `offset`. Returns false and changes nothing if the key is new and the table is
+    /// full.
     pub(crate) fn put(&mut self, key: &[u8], offset: Offset) -> bool {
         let (at, is_new) = self.find(key);
         if is_new {

@@ -1,9 +1,9 @@
 //! Compaction (`cleanup.policy=compact`): keeps only the newest record of each key.
 //!
-//! The decisions are free of I/O: what to compact ([`plan`]), which segments to merge ([`groups`]),
-//! and what to keep of a batch ([`retain`], with [`transactions`]). [`pass`] carries out one pass
-//! without the log's lock, which is safe because sealed segments do not change. Only swapping in
-//! the result needs the log itself (`log::compacting`).
+//! These modules make the decisions and do no I/O: [`plan`] chooses what to compact, [`groups`] which segments to
+//! merge, and [`retain`] and [`transactions`] which records to keep. [`pass`] runs one compaction pass without the
+//! log's lock, which is safe because sealed (inactive) segments do not change. Only swapping in the compacted segments
+//! needs the lock (`log::compacting`).
 
 mod cleaned;
 mod error;
@@ -25,12 +25,12 @@ pub(crate) use plan::SegmentFacts;
 /// Resource limits of a compaction: the broker's `log.cleaner.*` settings.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct CompactionLimits {
-    /// `log.cleaner.dedupe.buffer.size` per thread: the most memory used for keys. Keys that do not
-    /// fit are compacted in further passes.
+    /// `log.cleaner.dedupe.buffer.size` per thread: the memory limit of the offset map. Keys that do not fit are
+    /// compacted in further passes.
     pub dedupe_buffer_bytes: usize,
     /// `log.cleaner.io.buffer.load.factor`: the maximum fill ratio (0 to 1) of the dedupe buffer.
     pub load_factor: f64,
-    /// `log.cleaner.io.buffer.size` per thread: how much is read or written at once.
+    /// `log.cleaner.io.buffer.size` per thread: the number of bytes per file read or write.
     pub io_buffer_bytes: usize,
     /// Random secret for the hash of the keys, so that clients cannot choose keys that collide.
     pub hash_key: [u8; 16],

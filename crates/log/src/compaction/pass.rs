@@ -24,7 +24,7 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// A compaction leaves at least 1/N of the free disk space unused, for checkpoints and metadata.
+/// A compaction leaves the free disk space divided by this number unused, for checkpoints and metadata.
 const FREE_SPACE_RESERVE_DIVISOR: u64 = 8;
 
 /// Throttles a compaction and can stop it.
@@ -71,7 +71,7 @@ pub struct Compaction {
     pub(crate) deletions_kept_from: Offset,
     /// The segments below the plan's end offset, ordered by base offset.
     pub(crate) sources: Vec<SourceSegment>,
-    /// Aborted transactions that began below the plan's end and ended after it.
+    /// The aborted transactions that begin below `plan.upto` and whose abort marker is at or after it.
     pub(crate) aborted_later: Vec<AbortedTransaction>,
     pub(crate) keys: Option<KeyOffsets>,
     pub(crate) end: Offset,
@@ -103,8 +103,8 @@ impl Compaction {
         Compaction { deletions_kept_from: offset, ..self }
     }
 
-    /// Returns the offset up to which the log is compacted once all groups are swapped in. Lower than the plan's end if
-    /// the keys did not fit into memory.
+    /// Returns the offset up to which the log is compacted once all groups are swapped in. It is below `plan.upto` if
+    /// the keys did not all fit into the offset map.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -131,8 +131,8 @@ impl Compaction {
                     return Ok(true);
                 }
                 for record in batch.records() {
-                    // The CRC is right, so the client sent this malformed record. The batch is kept
-                    // as it is and its remaining keys are ignored.
+                    // A malformed record in a batch with a valid CRC was sent that way by the client. Ignore the
+                    // batch's remaining keys. Compaction keeps the batch unchanged.
                     let Ok(record) = record else { break };
                     let Some(key) = record.key.filter(|_| record.offset >= first_dirty) else { continue };
                     if !keys.put(&key, record.offset) {
@@ -165,10 +165,11 @@ impl Compaction {
         Ok(CleanedTransactions::new(aborted))
     }
 
-    /// Compacts the next group of segments. Returns `None` when all are done. Skips a segment that would not change.
+    /// Compacts the next group of segments. Returns `None` when all groups are done. A segment that compaction would
+    /// not change is skipped.
     ///
-    /// If the disk is nearly full, segments are compacted one by one, and only those whose result fits.
-    /// Compacting these segments frees space for the others, which the next pass compacts.
+    /// If the disk is nearly full, segments are compacted one by one, and a segment is skipped if its compacted copy
+    /// would not fit. The next pass retries the skipped segments with the disk space that this pass has freed.
     pub fn next_group(&mut self, throttler: &dyn Throttler) -> Result<Option<CleanedGroup>, CompactionError> {
         while let Some(group) = self.groups.pop() {
             let directory = &self.storage.directory;
@@ -241,7 +242,8 @@ impl Compaction {
         Ok(false)
     }
 
-    /// Passes the retained records of a group to `writer`.
+    /// Applies the compaction rules to a group of segments and writes the retained records to `writer`. Without a
+    /// `writer`, this is a dry run.
     fn clean(
         &mut self,
         group: Range<usize>,
@@ -302,13 +304,13 @@ fn track_transactions(transactions: &mut CleanedTransactions, batch: &RecordBatc
     }
     match batch.control_record() {
         Ok(control) => transactions.marker(batch.header(), control.as_ref()),
-        // The control record cannot be parsed, so it is kept.
+        // Keep a control batch whose record cannot be parsed.
         Err(_) => MarkerStatus { is_obsolete: false, aborted: None },
     }
 }
 
-/// Calls `visit` with each batch of a segment and whether it is the last one, until `visit` returns
-/// false. Returns whether the end was reached.
+/// Calls `visit` with each batch of a segment and a flag that marks the segment's last batch. Stops early, and returns
+/// false, if `visit` returns false.
 fn walk_batches(
     storage: &LogStorage,
     source: &SourceSegment,
@@ -329,7 +331,8 @@ fn walk_batches(
             Scanned::End => return Ok(true),
             Scanned::Bad(source) => return Err(CompactionError::Corrupt { path, offset, source }),
         };
-        // The CRC does not cover the offset, and a wrong one would make an old value the newest.
+        // Check the base offset, which the CRC does not cover. A corrupt offset could make a key's old value look like
+        // its newest.
         if header.base_offset < offset || header.next_offset() > next_base {
             let what = "its offset does not match its position";
             let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
@@ -347,7 +350,7 @@ fn walk_batches(
     }
 }
 
-/// Parses a batch and checks its CRC, because rewriting a corrupt batch would give it a valid one.
+/// Parses a batch and checks its CRC. Without the check, rewriting a corrupt batch would give it a valid CRC.
 fn parse_and_check_crc(
     storage: &LogStorage,
     source: &SourceSegment,

@@ -35,8 +35,9 @@ pub struct CompactionPlan {
 }
 
 impl CompactionPlan {
-    /// Plans a compaction of `sealed`, which are all segments but the active one. `cleaned_upto` is the end of the last
-    /// compaction, and nothing from `limit` on is touched. Returns `None` if there is nothing to compact.
+    /// Plans a compaction of `sealed`, which lists all segments except the active one. `cleaned_upto` is the end offset
+    /// of the last compaction. Records at or after the offset `limit` are not compacted. Returns `None` if there is
+    /// nothing to compact.
     pub(crate) fn new(
         sealed: &[SegmentFacts],
         cleaned_upto: Offset,
@@ -135,7 +136,7 @@ mod tests {
 
     #[test]
     fn compaction_lag_settings_are_respected() {
-        // The newest record of the third segment is 7,001 ms old, of the second 8,001.
+        // The newest record is 7,001 ms old in the third segment and 8,001 ms old in the second.
         let lag = LogConfig { min_compaction_lag_ms: 7_500, ..LogConfig::default() };
         assert_eq!(plan(0, 40, &lag).expect("a plan").upto, 20);
         let all_young = LogConfig { min_compaction_lag_ms: 20_000, ..LogConfig::default() };

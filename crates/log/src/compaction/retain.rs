@@ -15,7 +15,7 @@ pub(crate) struct RetentionRules<'a> {
     pub(crate) keys_end: Offset,
     /// The most recent batches of each producer in the log's producer state.
     pub(crate) last_batches: &'a HashMap<ProducerId, LastBatches>,
-    /// Tombstones and markers from this offset on stay, however old they are.
+    /// Tombstones and transaction markers at or after this offset are kept even after `delete.retention.ms`.
     pub(crate) deletions_kept_from: Offset,
     pub(crate) delete_retention_ms: i64,
     pub(crate) now: WallTime,
@@ -26,8 +26,8 @@ pub(crate) struct RetentionRules<'a> {
 pub(crate) struct BatchContext {
     /// Whether the batch is data of an aborted transaction, or a marker whose transaction has no data left.
     pub(crate) is_obsolete: bool,
-    /// Whether this is the last batch of the merged segment. At least its header is kept, so that the
-    /// segment still shows where it ends.
+    /// Whether this is the last batch of the group of segments being merged. Compaction keeps at least this batch's
+    /// header, which preserves the end offset of the merged segment.
     pub(crate) ends_group: bool,
 }
 
@@ -58,8 +58,8 @@ impl RetentionRules<'_> {
         let mut has_tombstone = false;
         if !drop_all {
             for record in batch.records() {
-                // The CRC is right, so the client sent this malformed record. `read_keys` could not
-                // read all keys of the batch, so all of it is kept.
+                // A malformed record in a batch with a valid CRC was sent that way by the client. Keep the whole batch,
+                // because `Compaction::read_keys` could not read all of its keys.
                 let Ok(record) = record else { return Ok(Retained::All) };
                 if is_marker || self.should_retain_record(&record, past_horizon) {
                     has_tombstone |= record.value.is_none();
@@ -88,8 +88,8 @@ impl RetentionRules<'_> {
         if record.offset >= self.keys_end {
             return true;
         }
-        // Compacted topics accept no records without a key, so this one is from before the topic
-        // was compacted.
+        // Drop a record without a key. It was written before compaction was enabled, because compacted topics reject
+        // such records.
         let Some(key) = &record.key else { return false };
         let is_newest = self.keys.newest(key).is_none_or(|newest| record.offset >= newest);
         is_newest && (record.value.is_some() || !past_horizon)

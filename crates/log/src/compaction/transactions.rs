@@ -5,9 +5,8 @@ use raftsman_types::{Offset, ProducerId};
 
 use crate::index::AbortedTransaction;
 
-/// Tracks the transactions of a log from its first batch on, to know which data was aborted and
-/// which markers have no data left. Compaction stays below the last stable offset, so every
-/// transaction here is complete.
+/// Tracks transactions while compaction scans a log, to find aborted batches and markers whose transaction has no data
+/// left. Every tracked transaction has ended, because compaction stays below the last stable offset.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CleanedTransactions {
     /// Aborted transactions that the scan has not reached yet, ordered by first offset.
@@ -58,7 +57,7 @@ impl CleanedTransactions {
         }
     }
 
-    /// Processes a control batch. `control` is `None` if an earlier compaction emptied it.
+    /// Processes a control batch. `control` is `None` if an earlier compaction removed the batch's control record.
     pub(crate) fn marker(&mut self, header: &BatchHeader, control: Option<&ControlRecord>) -> MarkerStatus {
         self.advance(header.last_offset());
         let Some(control) = control else { return MarkerStatus { is_obsolete: true, aborted: None } };

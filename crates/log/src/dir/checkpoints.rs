@@ -36,10 +36,10 @@ impl CheckpointEntry {
 }
 
 /// Access to the checkpoint files. A missing or corrupt file reads as an empty map, because it can be rebuilt from the
-/// logs. All changes are durable on return. `write_*` replaces all entries, and `update_*` changes only the given
-/// partitions, at a cost that does not depend on the number of other partitions.
+/// logs. All changes are durable on return. The `write_*` methods replace all entries. The `update_*` methods change
+/// only the given partitions, so their cost does not depend on the number of other partitions.
 impl LogDirectory {
-    /// Replaces the content of all checkpoint files. Returns whether the high watermarks had to be written.
+    /// Replaces the content of all checkpoint files. Returns whether the high watermark checkpoint needed a write.
     pub fn write_checkpoints(&self, entries: &[(TopicPartition, CheckpointEntry)]) -> Result<bool, DirectoryError> {
         let mut is_written = [false; NAMES.len()];
         for (index, file) in self.offset_files()?.iter_mut().enumerate() {
@@ -49,7 +49,8 @@ impl LogDirectory {
         Ok(is_written[HIGH_WATERMARKS])
     }
 
-    /// Sets these partitions' entries in all checkpoint files. Returns whether the high watermarks had to be written.
+    /// Sets these partitions' entries in all checkpoint files. Returns whether the high watermark checkpoint needed a
+    /// write.
     pub fn update_checkpoints(&self, entries: &[(TopicPartition, CheckpointEntry)]) -> Result<bool, DirectoryError> {
         let mut is_written = [false; NAMES.len()];
         for (index, file) in self.offset_files()?.iter_mut().enumerate() {
@@ -66,7 +67,7 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Merges the change log of the log start offsets into their checkpoint file.
+    /// Merges the updates in `log-start-offset-checkpoint.changes` into `log-start-offset-checkpoint`.
     pub fn merge_log_start_changes(&self) -> Result<(), DirectoryError> {
         let file = &mut self.offset_files()?[LOG_START_OFFSETS];
         if file.has_changes() {
@@ -75,8 +76,8 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Merges the change logs into the checkpoint files, and rewrites files that are missing or corrupt. Does nothing
-    /// before this process's first checkpoint.
+    /// Merges each `*.changes` file into its checkpoint file, and rewrites checkpoint files that are missing or
+    /// corrupt. Does nothing before this process's first checkpoint.
     pub fn consolidate_checkpoints(&self) -> Result<(), DirectoryError> {
         let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(files.iter_mut().try_for_each(|file| file.consolidate(&*self.fs))?)
@@ -90,8 +91,8 @@ impl LogDirectory {
         self.read_offsets(RECOVERY_POINTS)
     }
 
-    /// Writes the `Log::recovery_point` of every log. Call `Log::on_recovery_point_checkpointed` on
-    /// each one afterwards.
+    /// Writes the `Log::recovery_point` of every log. Afterwards, call `Log::on_recovery_point_checkpointed` on each
+    /// log.
     pub fn write_recovery_points(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(RECOVERY_POINTS, offsets)
     }
@@ -125,9 +126,8 @@ impl LogDirectory {
         self.read_offsets(COMPACTED_OFFSETS)
     }
 
-    /// Writes the `Log::compacted_upto` of every log. Call it before
-    /// `Log::on_recovery_point_checkpointed`: records written after a truncation must not count as
-    /// compacted.
+    /// Writes the `Log::compacted_upto` of every log. Call this before `Log::on_recovery_point_checkpointed`. Otherwise
+    /// a stale entry could make records that were appended after a truncation look compacted.
     pub fn write_compacted_offsets(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }

@@ -9,13 +9,13 @@ const NAME: &str = ".kafka_cleanshutdown";
 /// The marker file of a directory in which all logs were closed (KIP-966).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CleanShutdown {
-    /// The epoch of the broker that closed the logs; `BrokerEpoch::NONE` if the file does not say.
+    /// The epoch of the broker that closed the logs, or `BrokerEpoch::NONE` if the marker file has no epoch.
     pub broker_epoch: BrokerEpoch,
 }
 
 impl LogDirectory {
-    /// Reads the clean shutdown marker and removes it durably. Call it before writing to any log: from then on only
-    /// [`LogDirectory::mark_clean_shutdown`] marks the directory clean again.
+    /// Reads the clean shutdown marker and removes it durably. Call this before writing to any log, so that a later
+    /// crash is not mistaken for a clean shutdown. [`LogDirectory::mark_clean_shutdown`] writes the marker again.
     pub fn take_clean_shutdown(&self) -> Result<Option<CleanShutdown>, DirectoryError> {
         let path = self.path.join(NAME);
         let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(None) };
@@ -29,8 +29,8 @@ impl LogDirectory {
         Ok(self.fs.exists(&path).context("check", &path)?)
     }
 
-    /// Marks the directory clean. Call it only after every log was closed without an error and the
-    /// recovery points were written.
+    /// Writes the clean shutdown marker. Call this only after every log was closed without an error and the recovery
+    /// points were written.
     pub fn mark_clean_shutdown(&self, mark: CleanShutdown) -> Result<(), DirectoryError> {
         let json = format!("{{\"version\":0,\"brokerEpoch\":{}}}", mark.broker_epoch);
         write_atomically(&*self.fs, &self.path.join(NAME), json.as_bytes())?;

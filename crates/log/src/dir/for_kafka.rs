@@ -1,8 +1,8 @@
 //! Puts a log directory into a state that Kafka 3.3 and later can start on.
 //!
-//! Kafka knows neither our journal nor `recovery-point-cap`, and trusts some files that Raftsman verifies. Every log is
-//! therefore recovered here, and the resulting offsets are written to the checkpoint files. Each step can be repeated
-//! after a kill.
+//! Kafka reads neither Raftsman's journal nor its `recovery-point-cap` files, and trusts some files that Raftsman
+//! verifies. This module therefore recovers every log and writes the resulting offsets to the checkpoint files. Each
+//! step can be repeated if the process is killed.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -26,19 +26,21 @@ const LOGS_PER_SYNC: usize = 64;
 const NOW: WallTime = WallTime(0);
 
 impl LogDirectory {
-    /// Prepares the directory for Kafka. No log may be open. The marker of a clean shutdown, the
-    /// identity in `meta.properties` and the metadata log stay as they are.
+    /// Prepares the directory for Kafka. No log may be open. The clean shutdown marker, the ids in `meta.properties`
+    /// and the metadata log are not changed.
     ///
     /// # Errors
     /// An I/O error, or a corrupt journal. The call can be repeated.
     pub fn prepare_for_kafka(&self) -> Result<(), DirectoryError> {
         self.replay_journal(&self.partitions()?)?;
         self.clear_replicas_without_id()?;
-        // Kafka cannot parse the shortened names of deleted replicas of topics with long names.
+        // Remove the directories of deleted replicas. Raftsman shortens their names if the topic name is long, and
+        // Kafka cannot parse a shortened name.
         let kept = self.remove_all_retired()?;
         self.set_strays_aside(&kept)?;
         self.hide_strays()?;
-        // The stored metadata position would be wrong after a later takeover, which starts a new metadata log.
+        // Remove the file that records the last applied metadata. It would be wrong after a later `raftsman takeover`,
+        // which starts a new metadata log.
         let position = self.path.join(super::POSITION_FILE);
         remove_if_exists(&*self.fs, &position)?;
         remove_if_exists(&*self.fs, &self.path.join(super::identity_copy::NAME))?;
@@ -46,9 +48,9 @@ impl LogDirectory {
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }
 
-    /// Removes our trailer from a replica's producer snapshots. Kafka's cleaner leaves gaps between segments and keeps
-    /// the snapshots, and a later takeover would mistake such a gap for a lost segment if the snapshot after the gap
-    /// still had the trailer.
+    /// Removes Raftsman's trailer from a replica's producer snapshots. Kafka's cleaner can leave offset gaps between
+    /// segments, and does not rewrite the snapshots. After a later `raftsman takeover`, recovery would mistake a gap
+    /// before a snapshot with the trailer for a lost segment.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {
@@ -60,8 +62,9 @@ impl LogDirectory {
         Ok(self.fs.sync_directory(replica).sync_context(replica)?)
     }
 
-    /// Deletes replicas without a topic id, or makes them strays if they have records, because Kafka 3.3 fails
-    /// on them at startup. Such a replica was never flushed, or its `partition.metadata` is corrupt.
+    /// Removes replicas that have no topic id, because Kafka 3.3 fails on them at startup. An empty replica is deleted,
+    /// and a replica with records is renamed to `*-stray`. The id is missing if the replica was never flushed or its
+    /// `partition.metadata` is corrupt.
     fn clear_replicas_without_id(&self) -> Result<(), DirectoryError> {
         let mut unused: Vec<PathBuf> = Vec::new();
         let mut strays = Vec::new();
@@ -77,8 +80,8 @@ impl LogDirectory {
         Ok([self.future_partitions()?, self.partitions()?].concat())
     }
 
-    /// Moves stray replicas to where Kafka ignores them. Kafka before 3.6 cannot parse their names, and
-    /// later releases fail on a corrupt stray.
+    /// Moves stray replicas into the `STRAYS` subdirectory, which Kafka ignores. Kafka before 3.6 cannot parse the
+    /// names of strays, and later releases fail on a corrupt stray.
     fn hide_strays(&self) -> Result<(), DirectoryError> {
         let hidden = self.path.join(STRAYS);
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
@@ -158,7 +161,7 @@ impl LogDirectory {
     fn flush_together(&self, logs: &mut [Log]) -> Result<(), LogError> {
         let tickets: Vec<Option<FlushTicket>> = logs.iter_mut().map(Log::begin_flush).collect();
         if let Err(error) = self.sync_tickets(&tickets.iter().flatten().collect::<Vec<_>>()) {
-            // Each ticket keeps its error, which is returned below.
+            // Only log the error here. Each ticket stores its own error, which `complete_flush` returns below.
             tracing::debug!("a sync failed: {error}");
         }
         for (log, ticket) in logs.iter_mut().zip(tickets) {

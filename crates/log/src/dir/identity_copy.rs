@@ -1,4 +1,4 @@
-//! A copy of `meta.properties` with a checksum. It reveals corruption that leaves the file readable,
+//! A checksummed backup of `meta.properties`. The backup reveals corruption after which `meta.properties` still parses,
 //! and gives the operator the content to restore.
 //!
 //! `meta.properties` is never restored automatically, because operators also edit and remove it on purpose.
@@ -37,7 +37,7 @@ fn quoted(word: &str) -> String {
 }
 
 impl MetaProperties {
-    /// Updates the copy of `meta.properties` without an fsync, because a torn copy is simply written again.
+    /// Updates the backup of `meta.properties`. There is no fsync, because the next call rewrites a torn backup.
     ///
     /// # Errors
     /// An I/O error.
@@ -54,7 +54,8 @@ impl MetaProperties {
     /// Returns whether these properties look like a corrupt version of `original`.
     pub fn is_corruption_of(&self, original: &MetaProperties) -> bool {
         let directory_id = |it: &MetaProperties| it.directory_id.map(|id| id.to_string());
-        // A directory that was formatted again has a new id, and may have no cluster id yet.
+        // Compare the cluster ids only if the directory id is unchanged. A reformatted directory has a new directory
+        // id, and may have no cluster id yet.
         let is_same_directory = self.directory_id == original.directory_id;
         is_corrupted(directory_id(original), directory_id(self))
             || (is_same_directory && is_corrupted(original.cluster_id.clone(), self.cluster_id.clone()))

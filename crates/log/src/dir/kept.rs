@@ -1,8 +1,8 @@
 //! Kept replicas: replicas of deleted topics that stay on disk so that the topic can be undeleted.
 //!
-//! The directory name of a kept replica holds its checkpointed offsets, so keeping a replica takes one
-//! rename and works on a full disk. The name has the form of a deleted replica's, so Kafka and earlier
-//! releases remove the directory, and `retired_partitions` lists it.
+//! The directory name of a kept replica holds its checkpointed offsets, so keeping a replica takes one rename and works
+//! on a full disk. The name ends in `-delete`, like that of any deleted replica. Kafka and earlier Raftsman releases
+//! therefore remove the directory, and `retired_partitions` lists it.
 
 use std::path::{Path, PathBuf};
 
@@ -57,15 +57,16 @@ impl LogDirectory {
             self.fs.rename(&path, &self.kept_path(kept)).context("rename", &path)?;
         }
         self.sync_names()?;
-        // The offsets are removed last, because a replica whose rename is lost in a crash needs its log start offset.
+        // Remove the checkpoint entries only after the renames are durable. If a crash undid a rename, that replica
+        // would still need its checkpointed log start offset.
         self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
     }
 
     /// Undeletes kept replicas by durably renaming their directories to `<topic>-<partition>`. Unless the disk is full,
     /// their log start offsets are checkpointed first, so that a crash does not bring deleted records back.
     pub fn undelete_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
-        // The entries in the other checkpoint files are cleared, because a crash may have left the entries of another
-        // topic with the same name.
+        // Set only the log start offset, and clear the partition's other checkpoint entries. A crash may have left
+        // entries that belong to another topic with the same name.
         let entry = |start| CheckpointEntry { log_start_offset: Some(start), ..CheckpointEntry::default() };
         let entries: Vec<_> =
             partitions.iter().map(|(name, kept)| (name.clone(), entry(kept.log_start_offset))).collect();
@@ -82,8 +83,9 @@ impl LogDirectory {
         self.sync_names()
     }
 
-    /// Durably renames kept partitions to ordinary deleted partitions, so that a crash during their removal cannot
-    /// leave a partial replica that looks complete. Returns the new paths, skipping partitions that do not exist.
+    /// Durably renames `kept_*` directories to ordinary `*-delete` names. Do this before removing their files, so that
+    /// a crash cannot leave a partial replica that looks as if it could be undeleted. Returns the new paths, skipping
+    /// partitions that do not exist.
     pub fn retire_kept_partitions(&self, partitions: &[KeptPartition]) -> Result<Vec<PathBuf>, DirectoryError> {
         let mut retired = Vec::with_capacity(partitions.len());
         for kept in partitions {
@@ -99,9 +101,9 @@ impl LogDirectory {
         Ok(retired)
     }
 
-    /// Removes the directories of all deleted partitions immediately, except those kept for an undelete, and returns
-    /// the kept paths. Kept replicas must stay, because only current metadata can tell whether their topics have been
-    /// undeleted.
+    /// Immediately removes the directories of all deleted partitions, except those kept for an undelete. Returns the
+    /// paths of the kept directories. They must stay, because only current metadata can tell whether their topics have
+    /// been undeleted.
     pub(super) fn remove_all_retired(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let (kept, retired): (Vec<_>, Vec<_>) =
             self.retired_partitions()?.into_iter().partition(|path| KeptPartition::of_path(path).is_some());

@@ -11,9 +11,9 @@ use crate::meta_file::{NAME, without_mark, write_identity};
 /// The key that stores [`MetaProperties::has_joined`]. Kafka does not know this key, but preserves it.
 const JOINED: &str = "raftsman.joined";
 
-/// The direction in which `raftsman takeover` moves a log directory. It is stored as a special `version` in
-/// `meta.properties`, so that Kafka and older releases fail at startup. The value includes instructions for the
-/// operator, because their error message quotes it.
+/// The direction in which `raftsman takeover` hands a log directory over between Kafka and Raftsman. It is stored as a
+/// special `version` in `meta.properties`, so that Kafka and older Raftsman releases fail at startup. Their error
+/// message quotes the version, so the version includes instructions for the operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Handover {
     /// Raftsman has claimed the directory from Kafka.
@@ -40,8 +40,8 @@ pub struct MetaProperties {
     pub node_id: BrokerId,
     /// The directory's own id (KIP-858). Files of older Kafka versions have none.
     pub directory_id: Option<DirectoryId>,
-    /// Whether the node has been a member of the cluster `cluster_id` (`raftsman.joined`). `cluster.id` alone does not
-    /// tell: formatting a directory sets it, too.
+    /// Whether the node has been a member of the cluster `cluster_id` (`raftsman.joined`). Having a `cluster.id` does
+    /// not prove membership, because formatting a directory also sets that key.
     pub has_joined: bool,
     pub handover: Option<Handover>,
 }
@@ -104,9 +104,10 @@ impl LogDirectory {
     }
 }
 
-/// Parses `meta.properties`. Version 0 comes from ZooKeeper-based Kafka and has `broker.id`, in the oldest releases
-/// nothing else. Version 1 has `node.id`. As in Kafka, each version accepts only its own key. A version 1 file without
-/// a cluster id and a directory id is rejected: otherwise the node would seem not to have joined a cluster yet.
+/// Parses `meta.properties`. The node's id must be in `broker.id` in version 0 and in `node.id` in version 1, as in
+/// Kafka. Version 0 comes from ZooKeeper-based Kafka, whose oldest releases write no other id. A version 1 file with
+/// neither a cluster id nor a directory id is rejected, because the node would wrongly seem not to have joined a
+/// cluster yet.
 pub(super) fn parse(text: &str) -> Result<MetaProperties, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
     let mut fields = Vec::new();

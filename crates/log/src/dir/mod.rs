@@ -1,5 +1,4 @@
-//! One entry of `log.dirs`: its lock, its identity, the partitions in it, and the checkpoint files
-//! they share.
+//! One directory of `log.dirs`: its lock, its `meta.properties`, its partitions, and their shared checkpoint files.
 
 mod checkpoints;
 mod clean_shutdown;
@@ -79,10 +78,10 @@ impl From<StorageError> for DirectoryError {
 pub struct LogDirectory {
     fs: Arc<dyn FileSystem>,
     path: PathBuf,
-    /// The content of the checkpoint files. Empty until the first change.
+    /// The in-memory copies of the checkpoint files. They are loaded when a checkpoint is first changed.
     checkpoints: Mutex<Vec<offset_file::OffsetFile>>,
-    /// Handles for syncing the directory's whole file system, one for each thread that may sync concurrently. Threads
-    /// cannot share a handle, because it reports a failure to only one caller.
+    /// Handles for syncing the directory's whole file system (`syncfs`), one for each thread that may sync
+    /// concurrently. Threads cannot share a handle, because a handle reports a write-back failure to only one caller.
     volumes: [Mutex<Arc<dyn Volume>>; 2],
     has_volume_failed: AtomicBool,
     sync_parallelism: usize,

@@ -1,11 +1,11 @@
 //! One `*-offset-checkpoint` file and its change log.
 //!
-//! Kafka's format has no checksum, and a wrong log start offset would delete records. The last entry is therefore a
-//! checksum of the others. That entry names a partition that cannot exist, so Kafka and earlier releases ignore the
-//! entry, and drop it when they first write the file.
+//! Kafka's format has no checksum, and a wrong log start offset would delete records. Raftsman therefore stores a
+//! checksum of the entries as an extra, last entry. The checksum entry names a partition that cannot exist, so Kafka
+//! and earlier Raftsman releases ignore it, and drop it when they first write the file.
 //!
-//! A large file is not rewritten for a few partitions. Their entries are appended to the change log, `<name>.changes`,
-//! until the change log is about as large as the file. Two rules make this safe:
+//! An update of a few partitions does not rewrite a large checkpoint file. The new entries are appended to a change
+//! log, `<name>.changes`, until the change log is about as large as the checkpoint file. Two rules make this safe:
 //!
 //! - The change log only raises offsets and removes deleted partitions. Lowering an offset, as a truncation or a
 //!   recreated topic does, rewrites the file. A reader that misses changes therefore never gets too high an offset.
@@ -25,12 +25,13 @@ use crate::fs::{FileSystem, OpenMode};
 
 pub(super) type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// The change log is used only while it is this much smaller than the file, because a write costs a whole disk block.
+/// The change log is used only while it is at least this many bytes smaller than the checkpoint file. A smaller saving
+/// gains nothing, because every write costs a whole disk block.
 const MIN_SAVED_BYTES: usize = 4096;
-/// The offset of a change that removes an entry.
+/// The special offset in a change log line that means that the partition's entry is removed.
 const REMOVED: Offset = -1;
-/// The fake topic and partition that identify the checksum line. The checksum follows as a negative offset, because
-/// release 0.2.0 would preserve an entry with a positive recovery point.
+/// The fake topic and partition that identify the checksum line. The checksum is stored in the line's offset field as a
+/// negative number, because Raftsman 0.2.0 would preserve an entry with a positive recovery point.
 const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
 fn checksum_line(lines: &[impl AsRef<str>]) -> String {
@@ -87,7 +88,7 @@ fn parse_change(line: &str, file_checksum: u32) -> Option<(TopicPartition, Offse
 pub(super) struct OffsetFile {
     path: PathBuf,
     pub(super) offsets: Offsets,
-    /// The entries that were removed since the last rewrite, and are therefore still on disk.
+    /// The entries that were removed since the last rewrite. The checkpoint file on disk still contains them.
     removed: Offsets,
     /// The changes that the next [`OffsetFile::write`] stores.
     pending: Vec<(TopicPartition, Offset)>,
@@ -159,7 +160,7 @@ impl OffsetFile {
         }
     }
 
-    /// Removes the entry of a deleted partition in memory. Returns whether there was one.
+    /// Removes the entry of a deleted partition in memory. Returns whether the entry existed.
     pub(super) fn remove(&mut self, name: &TopicPartition) -> bool {
         let Some(offset) = self.offsets.remove(name) else { return false };
         self.removed.insert(name.clone(), offset);
@@ -226,7 +227,8 @@ impl OffsetFile {
         }
         self.change_bytes += text.len();
         file.write_all_at(text.as_bytes(), position as u64).context("write", &path)?;
-        // A full disk is a transient error here, because the next write does not rely on this change log.
+        // Use `context` instead of `sync_context`, so that a full disk is a transient error. After an error, the next
+        // `write` rewrites the checkpoint file and does not rely on this change log.
         file.sync_data().context("write out", &path)?;
         if position == 0 {
             fs.sync_directory(parent(&path)).sync_context(parent(&path))?;
@@ -236,8 +238,8 @@ impl OffsetFile {
 
     fn rewrite(&mut self, fs: &dyn FileSystem) -> Result<WrittenFile, StorageError> {
         if self.change_bytes == 0 {
-            // Remove an outdated change log first. Its checksums would match again if the rewrite restored the
-            // checkpoint file's earlier content.
+            // Remove an outdated change log before the rewrite. Its changes would become valid again if the new
+            // checkpoint file had the same content, and so the same checksum, as an earlier one.
             self.remove_change_log(fs)?;
         }
         let text = format_offsets(self.offsets.iter().map(|(name, offset)| format_entry(name, *offset)).collect());

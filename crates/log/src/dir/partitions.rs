@@ -14,9 +14,9 @@ use crate::log::{is_replica_file, read_topic_id};
 pub(super) const DELETE_SUFFIX: &str = "-delete";
 pub(super) const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
-/// The longest name that common file systems allow.
+/// The longest file name that common file systems allow.
 const MAX_NAME_BYTES: usize = 255;
-/// Listing the partitions starts one more thread for every this many `partition.metadata` files to read.
+/// When partitions are listed, one extra thread is started per this many `partition.metadata` files to read.
 const MIN_PARTITIONS_PER_THREAD: usize = 256;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct PartitionDirectory {
     pub partition: i32,
     /// The topic's id, if `partition.metadata` exists.
     pub topic_id: Option<TopicId>,
-    /// What is wrong with `partition.metadata`, if it exists and has no valid topic id.
+    /// The error message if `partition.metadata` exists but has no valid topic id.
     pub malformed: Option<String>,
     pub path: PathBuf,
 }
@@ -71,7 +71,8 @@ impl LogDirectory {
 
     /// Returns the directory name of an arbitrary partition, or `None` if there are no partitions.
     pub fn any_partition(&self) -> Result<Option<String>, DirectoryError> {
-        // Each listed entry costs a system call, so the topics' first partitions are tried before all others.
+        // Look for a partition 0 first, and list all entries only if none exists, because each listed entry costs a
+        // system call.
         let filters: [fn(&str) -> bool; 2] = [|name| name.ends_with("-0"), |_| true];
         for is_wanted in filters {
             let entries = self.fs.list_matching(&self.path, is_wanted).context("list", &self.path)?;
@@ -136,9 +137,9 @@ impl LogDirectory {
         self.set_aside(directories, DELETE_SUFFIX)
     }
 
-    /// Renames the directories of partitions that are not in the metadata to
-    /// `<topic>-<partition>.<id>-stray`. They are never removed automatically: a
-    /// `partition.metadata` may be wrong, and the directory may be the only copy.
+    /// Renames the directories of partitions that are not in the cluster metadata to `<topic>-<partition>.<id>-stray`.
+    /// Strays are never removed automatically, because the topic id in `partition.metadata` may be wrong, and the
+    /// directory may hold the only copy of the records.
     pub fn set_strays_aside(&self, directories: &[PathBuf]) -> Result<Vec<PathBuf>, DirectoryError> {
         self.set_aside(directories, STRAY_SUFFIX)
     }
@@ -163,8 +164,8 @@ impl LogDirectory {
 
     pub(super) fn forget_offsets_if_there_is_space(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         match self.forget_offsets(partitions) {
-            // The stale entries can stay on a full disk, because the next checkpoint drops them. Until then, a new log
-            // with the same name overrides them with its `recovery-point-cap` file.
+            // On a full disk, leave the stale checkpoint entries until the next checkpoint drops them. If a log with
+            // the same name is created meanwhile, its `recovery-point-cap` file overrides the stale entries.
             Err(error) if error.is_out_of_space() => {
                 tracing::debug!("cannot remove the checkpointed offsets of partitions yet: {error}")
             }
@@ -196,9 +197,9 @@ impl LogDirectory {
         Ok(retired.map(|entry| self.path.join(entry.name)).collect())
     }
 
-    /// Removes up to `max_files` files of a deleted partition, and the directory together with the last ones. Returns
-    /// whether the directory is gone. If the directory is a symbolic link, the target directory and any unrelated files
-    /// in it are preserved.
+    /// Removes up to `max_files` files from the directory of a deleted partition, and removes the directory once no
+    /// replica files are left. Returns whether the directory is gone. If the directory is a symbolic link, the target
+    /// directory and any unrelated files in it are preserved.
     pub fn remove_retired(&self, retired: &Path, max_files: usize) -> Result<bool, DirectoryError> {
         let entries = match self.fs.list(retired) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(true),
@@ -231,7 +232,7 @@ fn ending(id: u128, suffix: &str) -> String {
     format!(".{id:032x}{suffix}")
 }
 
-/// Returns the partition that `<topic>-<partition>.<id>-future` is a copy of. The topic may have dots itself.
+/// Parses the directory name of a future replica, `<topic>-<partition>.<id>-future`. The topic name may contain dots.
 fn future_of(name: &str) -> Option<TopicPartition> {
     let (partition, id) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
     let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -1,5 +1,5 @@
-//! The file in which a broker records the last metadata that it has applied. This crate does not
-//! interpret its content.
+//! The file in which a broker records how far it has applied the metadata log. This crate does not interpret the file's
+//! content.
 
 use std::path::Path;
 
@@ -29,7 +29,7 @@ pub fn read_position_copy(fs: &dyn FileSystem, directory: &Path) -> Result<Optio
 /// Replaces the position file atomically and durably. Also replaces its backup copy, without an fsync.
 ///
 /// # Errors
-/// An I/O error. The previous content stays.
+/// An I/O error. The position file keeps its previous content.
 pub fn write_position_file(fs: &dyn FileSystem, directory: &Path, content: &[u8]) -> Result<(), StorageError> {
     write_renamed(fs, &directory.join(COPY), content, false)?;
     write_atomically(fs, &directory.join(POSITION_FILE), content)

@@ -1,8 +1,8 @@
 //! Quarantine directories hold records that were removed from a replica. They are retained for a while in case no other
 //! copy exists.
 //!
-//! All metadata of a quarantined directory is in its name. The name ends like a stray replica's, so
-//! that Kafka and earlier releases neither open nor remove the directory.
+//! All metadata of a quarantine directory is in its name. The name ends in `-stray`, so that Kafka and earlier Raftsman
+//! releases treat the directory as a stray replica and neither open nor remove it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub enum QuarantineKind {
     Corrupt,
     /// Committed batches that were truncated because a new leader does not have them.
     Truncated,
-    /// The corrupt bytes of records that an operator has skipped.
+    /// Corrupt bytes that a repair dropped because an operator chose to skip their records.
     Skipped,
 }
 

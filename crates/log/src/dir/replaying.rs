@@ -56,8 +56,9 @@ impl LogDirectory {
         Ok(replayed)
     }
 
-    /// Saves unmatched journal entries to separate files if they may belong to a replica whose directory was lost. A
-    /// lost replica is still listed in the recovery point checkpoint, unlike one that the broker deleted or moved.
+    /// Saves the journal entries of `unmatched` partitions to separate files if the partition's directory may have been
+    /// lost. A replica counts as lost if the recovery point checkpoint still lists it, because the broker removes that
+    /// entry when it deletes or moves a replica.
     fn save_unmatched(
         &self,
         content: &JournalContent,
@@ -98,8 +99,8 @@ impl LogDirectory {
         Ok(bytes)
     }
 
-    /// Frees disk space for the replay: removes deleted replicas and trims the journal files. A node
-    /// would otherwise free this space only after opening its logs.
+    /// Frees disk space for the replay by removing deleted replicas and trimming the journal files. Normally a node
+    /// frees this space only after opening its logs, which is too late for the replay.
     fn make_space(&self, content: &JournalContent) -> Result<(), DirectoryError> {
         self.remove_all_retired()?;
         Ok(content.trim_files(&*self.fs)?)

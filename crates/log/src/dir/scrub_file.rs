@@ -1,4 +1,5 @@
-//! The file in which the scrubber remembers its progress. This crate does not interpret its content.
+//! The file in which the scrubber (the background check for corrupt segments) stores its progress. This crate does not
+//! interpret the file's content.
 
 use super::LogDirectory;
 use crate::atomic_file::{read_small, write_atomically};
@@ -18,7 +19,7 @@ impl LogDirectory {
     /// Replaces the scrubber's progress file atomically and durably.
     ///
     /// # Errors
-    /// An I/O error. The previous content stays.
+    /// An I/O error. The file keeps its previous content.
     pub fn write_scrub_file(&self, content: &[u8]) -> Result<(), StorageError> {
         write_atomically(&*self.fs, &self.path.join(NAME), content)
     }

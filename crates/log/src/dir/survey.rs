@@ -71,7 +71,8 @@ impl ConversionForecast {
     /// Adds a replica to the forecast by converting its legacy messages in memory. A segment that does not begin with a
     /// legacy message is skipped.
     pub fn add(&mut self, replica: &Path) -> io::Result<()> {
-        // A corrupt segment tail is reported only if another segment follows, because the last one may be torn.
+        // Report an invalid segment tail only once another segment follows. In the last segment, an invalid tail may be
+        // just a torn write.
         let mut bad_end = None;
         visit_segments(replica, 0, |scanner, path, length| {
             self.problems.extend(bad_end.take());
@@ -98,14 +99,15 @@ impl ConversionForecast {
         })
     }
 
-    /// Returns the free disk space that the conversion needs. A segment is on the disk twice while it is converted.
+    /// Returns the free disk space that the conversion needs. This includes the size of the largest segment, because a
+    /// segment and its converted copy exist together during the conversion.
     pub fn needed_bytes(&self) -> u64 {
         if self.bytes == 0 { 0 } else { self.growth + self.largest_segment + CONVERSION_RESERVE_BYTES }
     }
 }
 
-/// Calls `visit` with key and value of every record of a replica, including aborted ones and without
-/// control records. A segment ends at its first incomplete or corrupt batch.
+/// Calls `visit` with the key and value of each record of a replica. Records of aborted transactions are included, and
+/// control records are not. The rest of a segment is skipped after an incomplete or corrupt batch.
 ///
 /// # Errors
 /// `InvalidData` for a batch with a valid CRC whose records cannot be read, or an I/O error.

@@ -8,15 +8,16 @@ use std::thread;
 use super::LogDirectory;
 use crate::flush::FlushTicket;
 
-/// Up to this many dirty logs are synced file by file, because a sync of the whole volume also waits for the writes of
-/// other programs. With more logs, one volume sync is faster despite that wait (figures in `docs/performance.md`).
+/// Up to this many logs are synced file by file. More logs are synced with one `syncfs` of the whole volume, which is
+/// then faster even though it also waits for the writes of other programs (see `docs/performance.md`).
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
     /// Syncs the whole volume, which makes all writes to the directory durable, including those of earlier processes.
-    /// Returns false if volume syncs are unsupported or have ever failed; each log must then sync its own files. One
-    /// failure disables volume syncs for good, because Linux reports a failed write-back only once per volume, and the
-    /// affected file may be flushed much later.
+    /// Returns false if volume syncs are unsupported or have ever failed; each log must then sync its own files.
+    ///
+    /// One failure disables volume syncs until the broker restarts. Linux reports a failed write-back only once per
+    /// volume, so a later volume sync would wrongly report the affected file as durable.
     pub fn sync_volume(&self) -> bool {
         let [first, second] = &self.volumes;
         let volume = first.try_lock().unwrap_or_else(|_| second.lock().unwrap_or_else(PoisonError::into_inner));
@@ -38,9 +39,11 @@ impl LogDirectory {
         }
     }
 
-    /// Starts flushing several logs together, so that their disk waits overlap. For up to `MAX_SINGLE_SYNCS` tickets
-    /// this only starts the write-back. For more, it blocks until all are synced, and calls `on_progress` from any
-    /// thread if it has to sync them one by one. Afterwards, call [`FlushTicket::sync`] on each ticket for its result.
+    /// Starts the syncs of several logs, so that their disk waits overlap. Afterwards, call [`FlushTicket::sync`] on
+    /// each ticket for its result.
+    ///
+    /// For up to `MAX_SINGLE_SYNCS` tickets, this only starts the write-back. For more tickets, it blocks until all are
+    /// synced. If the volume cannot be synced as a whole, it calls `on_progress`, from any thread, after each ticket.
     pub fn begin_syncs(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         match tickets.len() {
             // A single sync has nothing to run in parallel with.
@@ -50,7 +53,7 @@ impl LogDirectory {
         }
     }
 
-    /// Syncs the tickets of many logs in this directory. Pass each one to `Log::complete_flush` afterwards.
+    /// Syncs the tickets of many logs in this directory. Afterwards, pass each ticket to `Log::complete_flush`.
     ///
     /// # Errors
     /// The error of the first ticket that failed. Each ticket also stores its own result.
@@ -73,7 +76,7 @@ impl LogDirectory {
         written.iter().for_each(|ticket| ticket.begin());
         in_parallel(&written, self.sync_parallelism, |ticket| {
             if let Err(error) = ticket.sync() {
-                // The ticket keeps the error for its log.
+                // Only log the error here. The ticket stores it, and `Log::complete_flush` returns it.
                 tracing::debug!("a sync failed: {error}");
             }
             on_progress();

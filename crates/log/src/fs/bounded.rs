@@ -7,13 +7,12 @@ use raftsman_types::WallTime;
 use super::{DirectoryEntry, File, FileLock, FileSystem, IoThreads, OpenFiles, OpenMode, Volume, VolumeSpace};
 use crate::error::is_out_of_files;
 
-/// How often an operation that fails with "too many open files" is retried, each time after closing one file. One retry
-/// may not be enough, because another thread can take the freed descriptor.
+/// The maximum number of retries of an operation that fails with "too many open files". One file is closed before each
+/// retry. A single retry may not be enough, because another thread can take the freed descriptor.
 const MAX_CLOSED_FILES: usize = 8;
 
-/// A file system that limits how many segment files logs keep open, see [`OpenFiles`]. Clones share
-/// the limit. If any other operation fails because too many files are open, some segment files are
-/// closed and it is retried.
+/// A file system wrapper that limits the number of open segment files (see [`OpenFiles`]). Clones share the limit. If
+/// an operation fails because too many files are open, the wrapper closes idle segment files and retries the operation.
 #[derive(Debug, Clone)]
 pub struct BoundedFs {
     inner: Arc<dyn FileSystem>,

@@ -8,9 +8,9 @@ use rustix::io::Errno;
 /// A write that asks the kernel not to keep the data in its page cache.
 type FlaggedWrite = dyn Fn(&fs::File, &[IoSlice<'_>], u64) -> rustix::io::Result<usize> + Send + Sync;
 
-/// Writes the files of one log directory without filling the page cache, if kernel and file system support
-/// `RWF_DONTCACHE`. After the first rejection the flag is not used in this directory again. Support is detected per
-/// directory, because directories may be on different file systems.
+/// Writes the files of one log directory without filling the page cache, if the kernel and the file system support
+/// `RWF_DONTCACHE`. Once the kernel has rejected the flag, it is no longer used in this directory. Support is detected
+/// per directory, because directories may be on different file systems.
 pub(super) struct DontCache {
     works: AtomicBool,
     write: Box<FlaggedWrite>,
@@ -29,7 +29,7 @@ impl DontCache {
         DontCache { works: AtomicBool::new(true), write: Box::new(write) }
     }
 
-    /// Returns whether the flag is usable: it has not been rejected so far.
+    /// Returns true until the kernel has rejected `RWF_DONTCACHE`.
     pub(super) fn works(&self) -> bool {
         self.works.load(Ordering::Relaxed)
     }

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
-/// How often a waiting caller checks whether the disk was given up as hung ([`IoThreads::abandon`]).
+/// How often a caller that waits for an I/O thread checks whether [`IoThreads::abandon`] was called.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_IDLE_THREADS: usize = 16;
 
@@ -54,8 +54,7 @@ impl IoThreads {
         self.is_abandoned.store(true, Ordering::Release);
     }
 
-    /// Returns the longest time that a pending call has waited, counting only calls that a healthy disk completes
-    /// quickly.
+    /// Returns the longest wait among the pending calls. Calls that can be slow on a healthy disk are not counted.
     pub fn longest_wait(&self) -> Duration {
         lock(&self.waits).values().max().copied().unwrap_or_default()
     }

@@ -14,9 +14,9 @@ const BLOCK_BYTES: usize = 4096;
 /// The largest file whose sync is expected to finish quickly on a healthy disk.
 const MAX_SMALL_FILE_BYTES: u64 = 1 << 20;
 
-/// A file system wrapper that keeps a hung disk from blocking its callers forever, by running the calls on
-/// [`IoThreads`]. A broker with several log directories uses one per directory, because its threads and locks are
-/// shared with the healthy directories.
+/// A file system wrapper that runs all calls on [`IoThreads`], so that a hung disk cannot block its callers forever. A
+/// broker with several log directories wraps each directory separately. Otherwise one hung disk would block broker
+/// threads and locks that the healthy directories also need.
 #[derive(Debug)]
 pub struct IsolatedFs {
     inner: Arc<dyn FileSystem>,
@@ -209,7 +209,7 @@ impl File for IsolatedFile {
     }
 
     fn begin_write_back(&self) {
-        // If the disk was abandoned, the following sync reports that.
+        // Ignore the error. If the disk was given up as hung (`IoThreads::abandon`), the following sync fails too.
         let _ = self.run(Unbounded, |file| {
             file.begin_write_back();
             Ok(())

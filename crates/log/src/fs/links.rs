@@ -26,7 +26,7 @@ impl DanglingLink {
     pub fn on(path: &Path) -> Option<DanglingLink> {
         let link = path.ancestors().take_while(|ancestor| !ancestor.exists()).last()?;
         let target = fs::read_link(link).ok()?;
-        // Check again, because another thread may have renamed a valid link to this name since the first check.
+        // Check that the link is still dangling. Another thread may have renamed a valid link to this name meanwhile.
         (!link.exists()).then(|| DanglingLink { link: link.to_owned(), target })
     }
 
@@ -35,7 +35,7 @@ impl DanglingLink {
     }
 }
 
-/// Replaces the error of an operation on `path` if a dangling link has caused it.
+/// Replaces the error in `result` with a [`DanglingLink`] error if `path` leads through a dangling link.
 pub(super) fn check_link<T>(path: &Path, result: io::Result<T>) -> io::Result<T> {
     result.map_err(|error| DanglingLink::on(path).map_or(error, io::Error::other))
 }

@@ -1,5 +1,5 @@
-//! A read cache for opening one log. The checks of a log probe for optional files and read the same small files
-//! several times, and startup repeats that for every replica.
+//! A read cache that speeds up opening a log. Opening probes for optional files and reads the same small files several
+//! times, and startup opens the log of every replica.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -14,22 +14,23 @@ use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Vol
 const MAX_FILE_BYTES: u64 = 32 << 10;
 const MAX_CACHED_FILES: usize = 8;
 
-/// A file system that serves reads of one directory from its listing and from memory, until the first change made
-/// through this wrapper. Meanwhile, nothing else may change the directory. A file that was opened for reading does not
-/// show later changes.
+/// A file system wrapper that caches one directory's listing and small files. The first change made through the wrapper
+/// disables the cache. Until then, nothing else may change the directory. A cached file is a snapshot, so a handle
+/// opened for reading does not see later writes.
 #[derive(Debug)]
 pub(crate) struct ListedFs {
     inner: Arc<dyn FileSystem>,
     directory: Arc<Path>,
     entries: Vec<DirectoryEntry>,
-    /// The files that were read last, with their indexes in `entries`.
+    /// The most recently loaded files, with their indexes in `entries`.
     cached: Mutex<Vec<(usize, Arc<dyn File>)>>,
     is_current: AtomicBool,
 }
 
 impl ListedFs {
     pub(crate) fn new(inner: Arc<dyn FileSystem>, directory: Arc<Path>, entries: Vec<DirectoryEntry>) -> ListedFs {
-        // The target of a symbolic link may be missing, or may change under another name.
+        // Disable the cache if the directory has subdirectories or symbolic links. The target of a link may be missing,
+        // or may be changed through another path.
         let is_current = entries.iter().all(|entry| entry.link.is_none() && !entry.is_directory).into();
         ListedFs { inner, directory, entries, cached: Mutex::default(), is_current }
     }
@@ -63,7 +64,7 @@ impl ListedFs {
         Ok(file)
     }
 
-    /// Turns the cache off, and returns the file system in which to make a change.
+    /// Disables the cache and returns the wrapped file system. Every change must go through this method.
     fn invalidate(&self) -> &dyn FileSystem {
         self.is_current.store(false, Ordering::Relaxed);
         &*self.inner

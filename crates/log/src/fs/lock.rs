@@ -1,6 +1,6 @@
-//! The lock on a log directory. Linux has two kinds of file locks that do not see each other: Kafka takes a record lock
-//! (`fcntl`), and earlier versions of Raftsman take only `flock`. `RealLock` takes both. On macOS and the BSDs `flock`
-//! excludes record locks, too.
+//! The lock on a log directory. Linux has two independent kinds of file locks: Kafka takes an `fcntl` record lock, and
+//! earlier versions of Raftsman take only `flock`. `RealLock` takes both, to exclude both programs. On macOS and the
+//! BSDs, `flock` alone also excludes record locks.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -23,7 +23,8 @@ impl RealLock {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         platform.lock_records(&file)?;
-        // Kafka removes the file when it stops, and a lock on a removed file excludes nobody.
+        // Fail if the file was removed after we opened it, which Kafka does when it stops. A lock on a removed file
+        // would not exclude other processes.
         if file.metadata()?.nlink() == 0 {
             return Err(io::ErrorKind::WouldBlock.into());
         }
@@ -31,7 +32,7 @@ impl RealLock {
     }
 }
 
-/// Returns whether there is a record lock on a file. This neither locks nor creates the file.
+/// Returns whether a process holds an `fcntl` record lock on a file. This neither locks nor creates the file.
 pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
     let file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),

@@ -1,6 +1,6 @@
-//! The file system that a log uses: the real one, or one in memory that forgets what was not
-//! synced. The log does all I/O through these traits, so the simulator can run the production code
-//! and cut the power between any two calls.
+//! The file system abstraction of the log crate. It is implemented by the real file system, and by an in-memory one
+//! that loses unsynced data in a simulated crash. The log does all I/O through these traits, so the simulator can run
+//! the production code and cut the power between any two calls.
 
 mod bounded;
 mod dont_cache;
@@ -51,9 +51,9 @@ pub enum OpenMode {
     Read,
     /// Read and write; the file must exist.
     ReadWrite,
-    /// Read and write; created if missing, otherwise kept.
+    /// Read and write. A missing file is created, and an existing file keeps its content.
     Create,
-    /// Read and write; created if missing, otherwise emptied.
+    /// Read and write. A missing file is created, and an existing file is truncated to length 0.
     Truncate,
     /// Like `Create`, with direct I/O where the file system allows it. Writes must be whole 4 KiB
     /// blocks from aligned memory.
@@ -115,7 +115,8 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
         self.list_matching(path, |_| true)
     }
 
-    /// Like [`FileSystem::list`], but only for the wanted names. Other entries cost no system call.
+    /// Like [`FileSystem::list`], but returns only the entries whose name passes `is_wanted`. This saves one system
+    /// call for each skipped entry.
     fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>>;
 
     /// Renames a file or directory. A file replaces any existing file at `to`.
@@ -187,7 +188,7 @@ pub trait File: Send + Sync + fmt::Debug {
     /// Reads up to `buffer.len()` bytes at `offset`; returns 0 at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
 
-    /// Like [`File::read_at`], but reads only what is in memory and never waits for a disk.
+    /// Like [`File::read_at`], but reads only from the page cache and never waits for a disk.
     ///
     /// # Errors
     /// `WouldBlock` if none of the bytes are in the page cache, or `Unsupported` if the file system has no non-blocking
@@ -201,14 +202,15 @@ pub trait File: Send + Sync + fmt::Debug {
         read_and_discard(self, offset, length)
     }
 
-    /// Returns this file as a [`ZeroCopyFile`], if it supports zero-copy reads. Pinning batches never waits for the
+    /// Returns this file as a [`ZeroCopyFile`], if it supports zero-copy reads. Zero-copy reads never wait for the
     /// disk.
     fn zero_copy(&self) -> Option<&ZeroCopyFile> {
         None
     }
 
-    /// Removes the page at `position` from the page cache, even if a pipe or socket references it. Otherwise a
-    /// truncation at `position` would zero the rest of that page, and later appends would overwrite it.
+    /// Removes the page at `position` from the page cache, even if a pipe or socket references it. Call this before
+    /// truncating the file at `position`. Otherwise the truncation and later appends would change bytes that a
+    /// zero-copy response is still sending.
     fn detach_page(&self, _position: u64) -> io::Result<()> {
         Ok(())
     }
@@ -243,9 +245,8 @@ pub trait File: Send + Sync + fmt::Debug {
 
     fn length(&self) -> io::Result<u64>;
 
-    /// Starts the write-back of written data without waiting, so that several files synced one
-    /// after the other wait for the disk together. Only a hint: [`File::sync_data`] reports any
-    /// error.
+    /// Starts the write-back of dirty pages without waiting for it. Call this on several files before syncing them, so
+    /// that their disk waits overlap. Errors are reported by the following [`File::sync_data`].
     fn begin_write_back(&self) {}
 
     /// Makes content and length survive a power cut.
@@ -283,8 +284,8 @@ pub(crate) fn read_full_at(file: &dyn File, buffer: &mut [u8], offset: u64) -> i
 /// Appends pieces to a file. After an error, truncates the file so that no part of them remains.
 pub(crate) fn write_pieces_or_truncate(file: &dyn File, pieces: &[Bytes], offset: u64) -> io::Result<()> {
     file.write_pieces_at(pieces, offset).or_else(|error| {
-        // If truncating fails as well, the disk is broken. The error returned must not look like a
-        // full disk.
+        // If the truncation fails too, return `ErrorKind::Other`. The original error might be a full disk, which
+        // callers would treat as transient although the file now has a partial batch.
         file.set_length(offset).map_err(|cut| {
             tracing::error!(%error, "a batch was written incompletely");
             io::Error::other(format!("an incompletely written batch could not be removed: {cut}"))

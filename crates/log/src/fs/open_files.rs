@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use super::{File, FileSystem, OpenMode, Volume};
 use crate::error::{IoContext, StorageError};
 
-/// How many of the least recently used files are searched for one that can be closed without a
-/// sync.
+/// The number of least recently used files that eviction searches for a file that it can close without an fsync.
 const MAX_CANDIDATES: usize = 32;
 /// The number of file descriptors held in reserve. They are released when the process reaches its open file limit, so
 /// that an operation in progress can finish.
@@ -19,10 +18,9 @@ const SPARES: usize = 4;
 /// An LRU cache of open segment files, which limits the file descriptors that logs use. Up to `limit` files stay open
 /// between uses. Logs share the cache through [`crate::fs::BoundedFs`].
 ///
-/// A file in use is never closed, so more than `limit` files can be open while that many are in
-/// use. A file with unsynced bytes is synced before it is closed, because only its own handle is
-/// sure to report a failed write-back. If that sync fails, the log gets the error with its next
-/// write or flush.
+/// A file in use is never closed, so the number of open files can temporarily exceed `limit`. A file with unsynced
+/// bytes is synced before it is closed, because a failed write-back is reliably reported only to a handle that was open
+/// during the write. If that sync fails, the log gets the error with its next write or flush.
 ///
 /// Using an open file takes only that file's lock; opening and closing also take the lock on the shared map of open
 /// files.
@@ -44,15 +42,15 @@ struct OpenSlots {
     next_id: u64,
 }
 
-/// The file of one segment, open or not.
+/// The cache entry for one segment file, which may be open or closed.
 #[derive(Debug)]
 struct FileSlot {
     /// The registry of open files to notify when this file is closed.
     files: Option<Arc<OpenFiles>>,
     /// The value of [`OpenFiles::ticks`] at the file's last use.
     last_used: AtomicU64,
-    /// With `id`, the key of this slot in `OpenSlots::by_use`: the value of `last_used` when the slot was last
-    /// inserted, or 0 if it never was. It changes only while the map is locked.
+    /// The value of `last_used` when the slot was last inserted into `OpenSlots::by_use`, or 0 if it never was.
+    /// `(held_since, id)` is the slot's key in that map. It changes only while the map is locked.
     held_since: AtomicU64,
     id: AtomicU64,
     /// Whether there are writes that no flush has synced.
@@ -118,12 +116,12 @@ impl OpenFiles {
         false
     }
 
-    /// Returns whether the reserve of file handles has to be refilled.
+    /// Returns whether fewer than `SPARES` file descriptors are held in reserve.
     pub(crate) fn needs_spares(&self) -> bool {
         self.spares().len() < SPARES
     }
 
-    /// Adds a handle to the reserve.
+    /// Holds a handle's file descriptor in reserve, until `free_one` needs it.
     pub(crate) fn add_spare(&self, spare: Arc<dyn Volume>) {
         self.spares().push(spare);
     }
@@ -132,8 +130,8 @@ impl OpenFiles {
     fn oldest(&self, count: usize) -> Vec<Arc<FileSlot>> {
         let mut held = self.held();
         let mut oldest: Vec<((u64, u64), Arc<FileSlot>)> = Vec::new();
-        // The LRU order is updated lazily: a file that was used since its insertion is reinserted here. `looks` bounds
-        // the loop.
+        // The LRU order is updated lazily: a file that was used since its insertion is moved to its new position here.
+        // `looks` limits the iterations, because other threads may keep using files.
         let mut looks = held.by_use.len().saturating_mul(2);
         while oldest.len() < count && looks > 0 {
             looks -= 1;
@@ -152,7 +150,7 @@ impl OpenFiles {
         oldest.into_iter().map(|(_, slot)| slot).collect()
     }
 
-    /// Closes idle files until one more may be opened.
+    /// Closes idle files until fewer than `limit` files are open, or no idle file is left.
     fn evict_idle_files(&self) {
         while self.open_count() >= self.limit && self.close_one() {}
     }
@@ -232,8 +230,8 @@ impl FileSlot {
     }
 
     fn note_unsynced(&self, is_unsynced: bool) {
-        // Fast path: the flag usually has this value already. A caller that sets the flag holds the file handle, so the
-        // file cannot be closed, and the flag cleared, concurrently.
+        // Fast path: the flag usually has this value already. Skipping the swap does not race with `close_if_idle`
+        // clearing the flag, because a caller that sets the flag holds the file handle, so the file is not idle.
         if self.is_unsynced.load(Ordering::Relaxed) == is_unsynced {
             return;
         }
@@ -258,8 +256,8 @@ impl SegmentFile {
         mode: OpenMode,
     ) -> Result<Arc<dyn File>, StorageError> {
         if mode == OpenMode::Read && fs.open_files().is_none() && !self.is_open() {
-            // Without a limit on open files nothing would close an idle file, so a file that is
-            // only read is not kept open.
+            // Do not cache a read-only handle if there is no `OpenFiles` cache, because nothing would close the handle
+            // later.
             return open(fs, &path(), mode);
         }
         let slot = self.slot.get_or_init(|| Arc::new(FileSlot::new(fs.open_files().cloned())));
@@ -300,7 +298,7 @@ impl SegmentFile {
         self.slot.get().is_some_and(|slot| slot.is_unsynced.load(Ordering::Relaxed))
     }
 
-    /// Marks the file as unsynced. Call this before writing, while holding the file.
+    /// Marks the file as unsynced. Call this before writing, while holding the handle that `get` returned.
     pub(crate) fn mark_unsynced(&self) {
         if let Some(slot) = self.slot.get() {
             slot.note_unsynced(true);

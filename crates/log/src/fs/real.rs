@@ -27,9 +27,9 @@ pub struct RealFs {
     zero_copy: Arc<ZeroCopy>,
 }
 
-/// The minimum size of a write that uses `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If readers
-/// are expected, such a write stays cached and only starts its write-back immediately. Smaller writes do neither,
-/// because they would write the same page to disk repeatedly.
+/// The minimum size of a write that uses `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If
+/// `caches_writes` is set, a write of this size stays cached instead, and its write-back starts immediately. Smaller
+/// writes are ordinary buffered writes, because an immediate write-back would write the same page to disk repeatedly.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// The assumed page size, used to keep the last, partly filled page of a write in the page cache. On systems with
 /// larger pages, that page is written to disk twice.
@@ -53,7 +53,7 @@ impl RealFs {
         RealFs::on(NATIVE)
     }
 
-    /// Uses only the calls that macOS has too, so that tests can run those code paths on Linux.
+    /// Creates a file system that uses no Linux-specific calls, so that tests on Linux can run the macOS code paths.
     pub fn portable() -> RealFs {
         RealFs::on(&Portable)
     }
@@ -202,8 +202,8 @@ impl RealFile {
     /// Writes all slices one after the other.
     fn write_slices(&self, mut slices: &mut [IoSlice<'_>], offset: u64) -> io::Result<()> {
         let total: usize = slices.iter().map(|slice| slice.len()).sum();
-        // The last, partly filled page stays in the page cache, because the next append would have
-        // to read it back.
+        // Exclude the last, partly filled page from `RWF_DONTCACHE`. Otherwise the next append would have to read that
+        // page back from disk.
         let whole_pages = match total >= DONTCACHE_FROM_BYTES {
             true => total - ((offset + total as u64) % PAGE_BYTES) as usize,
             false => 0,
@@ -234,7 +234,7 @@ impl RealFile {
     }
 }
 
-/// Returns the first `bytes` of the slices, or fewer if that takes more slices than one call accepts.
+/// Returns the slices that hold the first `bytes` bytes, limited to `MAX_SLICES` slices.
 fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'a>> {
     let mut first = Vec::with_capacity(slices.len().min(MAX_SLICES));
     for slice in slices.iter().take(MAX_SLICES) {
@@ -398,7 +398,7 @@ mod tests {
     fn a_late_rejection_of_the_flag_loses_nothing_and_other_errors_do_not_disable_it() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("a");
-        // A third is written before the file system starts to reject the flag.
+        // The first write stores a third of the data. Later writes are interrupted, and then reject `RWF_DONTCACHE`.
         let calls = AtomicUsize::new(0);
         let (fs, asked) = with(move |file, slices, offset| match calls.fetch_add(1, Ordering::Relaxed) {
             0 => rustix::io::pwrite(file, &slices[0][..LARGE / 3], offset),
@@ -435,8 +435,8 @@ mod tests {
         assert_eq!(fs.open_volume(place.path()).unwrap().sync().unwrap_err().kind(), ErrorKind::Unsupported);
     }
 
-    /// Uses the kernel's own flag, if the kernel and the file system of one of these directories
-    /// support it. Elsewhere the same bytes must be written without it.
+    /// Tests real `RWF_DONTCACHE` writes in the temporary directory and the current directory. If the kernel or the
+    /// file system rejects the flag, the fallback must still write the data correctly.
     #[test]
     #[cfg(target_os = "linux")]
     fn rwf_dontcache_is_used_where_supported() {
@@ -461,7 +461,7 @@ mod tests {
         }
         let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let has_flag = kernel_version(&release) >= (6, 14);
-        // CI runs on a newer kernel with a file system that supports the flag.
+        // In CI on Linux 6.14 or later, at least one of the directories must support the flag.
         assert!(
             !has_flag || std::env::var("CI").as_deref() != Ok("true"),
             "the flag is refused by {release} in {rejected:?}"

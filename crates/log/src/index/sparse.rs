@@ -25,8 +25,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         storage.directory.join(format!("{base_offset:020}.{}", E::SUFFIX))
     }
 
-    /// Reads the number of entries in the file and the last one. Returns `None` if the file is missing or ends within
-    /// an entry.
+    /// Loads an index by reading its file's length and last entry. Returns `None` if the file is missing or ends with a
+    /// partial entry.
     pub(crate) fn load(storage: &LogStorage, base_offset: i64) -> Result<Option<SparseIndex<E>>, StorageError> {
         let path = Self::path(storage, base_offset);
         let Some(file) = open_if_exists(&*storage.fs, &path)? else { return Ok(None) };
@@ -114,8 +114,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         bytes
     }
 
-    /// Writes the pending entries without syncing them: a flush does that once the segment is
-    /// sealed.
+    /// Writes the buffered entries to the index file without an fsync. The first flush after the segment is rolled
+    /// syncs the file.
     pub(crate) fn write_pending(&mut self, storage: &LogStorage, base_offset: i64) -> Result<(), StorageError> {
         if self.pending.is_empty() {
             return Ok(());
@@ -130,8 +130,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Writes the pending entries and truncates whatever an earlier process left after them.
-    /// Creates the file even without entries, so that a missing file is known to be lost.
+    /// Writes the buffered entries and truncates any bytes that an earlier process left after them. The file is created
+    /// even if the index is empty, so that a missing index file always means a lost file.
     pub(crate) fn seal(&mut self, storage: &LogStorage, base_offset: i64, sync: bool) -> Result<(), StorageError> {
         self.write_pending(storage, base_offset)?;
         let path = Self::path(storage, base_offset);

@@ -16,8 +16,8 @@ const ENTRY_BYTES: usize = 34;
 /// The number of entries that are read and checksummed together.
 const BLOCK_ENTRIES: usize = 512;
 
-/// An aborted transaction in one partition. `read_committed` consumers get these to skip the
-/// transaction's records (KIP-98).
+/// An aborted transaction in one partition. Fetch responses list these, so that `read_committed` consumers can skip the
+/// aborted records (KIP-98).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AbortedTransaction {
     pub producer_id: ProducerId,
@@ -45,7 +45,7 @@ impl AbortedTransaction {
     }
 }
 
-/// An entry of a `.txnindex` as stored.
+/// An entry of a `.txnindex` file as stored, without validation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RawAbortedTransaction {
     /// The version of the entry's format; 0 is the only one.
@@ -67,7 +67,7 @@ impl RawAbortedTransaction {
     }
 }
 
-/// Returns the complete entries of a `.txnindex`, and the number of bytes after them.
+/// Returns the complete entries of a `.txnindex` file, and the number of trailing bytes that form no complete entry.
 pub fn raw_aborted_transactions(bytes: &[u8]) -> (Vec<RawAbortedTransaction>, usize) {
     let (entries, rest) = bytes.as_chunks::<ENTRY_BYTES>();
     (entries.iter().map(RawAbortedTransaction::decode).collect(), rest.len())
@@ -175,7 +175,7 @@ impl TransactionIndex {
         self.persisted == 0 && self.pending.is_empty()
     }
 
-    /// Returns all entries. The file is read through `storage`, which may allow only reads from memory.
+    /// Returns all entries. If `storage` is in non-blocking mode, a page cache miss fails the read.
     pub(crate) fn entries(
         &self,
         storage: &LogStorage,
@@ -245,8 +245,8 @@ impl TransactionIndex {
         }
     }
 
-    /// Writes the pending entries without syncing them: a flush does that once the segment is
-    /// sealed.
+    /// Writes the buffered entries to the index file without an fsync. The first flush after the segment is rolled
+    /// syncs the file.
     pub(crate) fn write_pending(&mut self, storage: &LogStorage, base_offset: Offset) -> Result<(), StorageError> {
         if self.pending.is_empty() {
             return Ok(());

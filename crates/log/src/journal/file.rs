@@ -69,7 +69,7 @@ impl JournalFile {
         Ok(JournalFile { generation, path, capacity: 0, file })
     }
 
-    /// Extends the file with zeros. After a transient error it has its old size.
+    /// Extends the file with zeros to `capacity` bytes. After a transient error, the file has its old size.
     pub(super) fn grow(&mut self, capacity: u64) -> Result<(), StorageError> {
         let mut zeros = AlignedBuffer::default();
         for position in (self.capacity..capacity).step_by(ZEROS_BYTES as usize) {
@@ -104,8 +104,8 @@ impl JournalFile {
     }
 }
 
-/// Removes a directory's journal files durably. The older file is removed first. Otherwise a crash could revive entries
-/// that the newer file revokes.
+/// Removes a directory's journal files durably, the older file first. If a crash left only the older file, a replay
+/// would apply entries that the newer file revokes with `Entry::Forget`.
 pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
     for generation in Generation::list(fs, directory)? {
         remove_if_exists(fs, &generation.path(directory))?;

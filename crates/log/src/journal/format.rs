@@ -8,14 +8,14 @@
 //! | entry | kind (1), topic id (16), partition (4), offset (8) |
 //! | after kind 1 | position (8), length (4), batches |
 //!
-//! The salt is a random number in the file's name and changes whenever the file is used again. So
-//! neither an old frame nor a record that imitates a frame is ever replayed.
+//! The salt is a random number in the file's name, and changes whenever the file is reused. A frame is valid only with
+//! the current salt, so a replay never accepts a frame from an earlier use, or record data that looks like a frame.
 
 use bytes::{Buf, BufMut, Bytes};
 use raftsman_records::{Chunks, crc32c};
 use raftsman_types::{Offset, TopicId, TopicIdPartition, Uuid};
 
-/// Frames are aligned to this, so that a torn write cannot corrupt an earlier frame.
+/// Each frame starts at a multiple of this block size, so that a torn write cannot corrupt an earlier frame.
 pub(super) const BLOCK_BYTES: usize = 4096;
 const FRAME_HEADER_BYTES: usize = 16;
 const ENTRY_HEADER_BYTES: usize = 29;

@@ -2,8 +2,8 @@
 //! durable.
 //!
 //! The journal has two files. Flushes write to the active file. Meanwhile, the logs with entries in the inactive file
-//! sync their segments, so that the inactive file can be reused. A flush never waits for space: a log whose entry does
-//! not fit fsyncs its own files.
+//! sync their segments, so that the inactive file can be reused. A flush never waits for space in the journal: if a
+//! log's entry does not fit, that log fsyncs its segment instead.
 //!
 //! An entry holds a segment's bytes and their position in the segment. Any operation that replaces those bytes (a
 //! truncation, a compaction, a new replica) first calls [`Journal::forget`].
@@ -31,7 +31,7 @@ use crate::meta_file::set_journal_mark;
 
 /// The initial size of each journal file. A node that writes little never needs more.
 const FIRST_FILE_BYTES: u64 = 1 << 20;
-/// The minimum size of a journal file. A smaller file would fill up with every flush.
+/// The minimum size of a journal file. A single flush could fill a smaller file.
 const MIN_FILE_BYTES: u64 = 32 << 10;
 /// The factor by which the files grow when the active file is nearly full.
 const GROWTH: u64 = 8;
@@ -123,7 +123,8 @@ impl Journal {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
-        // The last sixteenth of the file is reserved for `forget`, so that `forget` works on a full disk.
+        // The last sixteenth of the file is reserved for `Entry::Forget`, so that `Journal::forget` works on a full
+        // disk.
         let fits = end <= queue.capacity - queue.capacity / 16;
         if fits {
             queue.push(entry);
@@ -135,7 +136,7 @@ impl Journal {
     /// Makes all queued entries durable.
     ///
     /// # Errors
-    /// An I/O error. Unless the error is transient, every later call returns it, too.
+    /// An I/O error. Unless the error is transient, all later commits fail with the same error.
     pub fn commit(&self) -> Result<JournalCommit, LogError> {
         self.write_queued(&mut lock(&self.writer))?;
         Ok(JournalCommit(()))
@@ -202,12 +203,13 @@ impl Journal {
         !queue.current.is_empty() || !queue.previous.is_empty()
     }
 
-    /// Switches flushes to the inactive journal file, if that file can be reused. Returns the partitions whose logs
-    /// have to be flushed to their own files before [`Journal::release`]. The first call creates both files, if there
-    /// is enough disk space. Their total size grows up to `max_bytes`.
+    /// Swaps the active and the inactive journal file, if the inactive file is free for reuse. Returns the partitions
+    /// with entries in the now inactive file. The caller must sync their segments and then call [`Journal::release`].
+    ///
+    /// The first call creates both files, if there is enough disk space. Their total size grows up to `max_bytes`.
     ///
     /// # Errors
-    /// An I/O error. After a transient error, call it again later.
+    /// An I/O error. After a transient error, retry the call later.
     pub fn turn(&self, max_bytes: u64) -> Result<Vec<TopicIdPartition>, LogError> {
         let max_file_bytes = (max_bytes / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
         let mut other = lock(&self.other);
@@ -246,7 +248,7 @@ impl Journal {
         if !self.has_space_for(2 * bytes)? {
             return Err(StorageError::new("create a journal in", directory, ErrorKind::StorageFull.into()));
         }
-        // An earlier attempt may have left files, which have no entries.
+        // Remove the empty journal files that a failed earlier call may have left.
         file::remove_all(fs, directory)?;
         let create = |number| -> Result<JournalFile, StorageError> {
             let mut file = JournalFile::create(fs, directory, Generation::new(number))?;
@@ -285,8 +287,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Removes the journal files, and the mark in `meta.properties` that stops Kafka and older releases from opening
-    /// the directory. No log may still rely on the journal.
+    /// Removes the journal files and the `+journal` mark in `meta.properties`. The mark stops Kafka and older Raftsman
+    /// releases from opening the directory. All logs must have synced their segments before this call.
     ///
     /// # Errors
     /// An I/O error.

@@ -137,7 +137,7 @@ impl JournalContent {
         for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
             let path = directory.join(format!("{base_offset:020}.log"));
             let file = match fs.open(&path, OpenMode::ReadWrite) {
-                // Retention has deleted the segment.
+                // Skip the entries of a segment that retention has deleted.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 opened => opened.context("open", &path)?,
             };

@@ -16,15 +16,15 @@ use crate::tail_cache::TailCache;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppendInfo {
-    /// Offset of the first record; for a duplicate, that of the original.
+    /// The offset of the first appended record. For a duplicate batch, this is the first offset of the original batch.
     pub first_offset: Offset,
-    /// Offset of the last record; for a duplicate, that of the original.
+    /// The offset of the last appended record. For a duplicate batch, this is the last offset of the original batch.
     pub last_offset: Offset,
     /// The timestamp set by the broker, ms since 1970, if the topic uses `LogAppendTime`.
     pub log_append_time: Option<i64>,
     /// The number of bytes appended, which is 0 for a duplicate batch.
     pub appended_bytes: usize,
-    /// If the batch is a producer's retry, the first and last offset of the original. Nothing is appended then.
+    /// The first and last offset of the original batch, if this batch is a producer's retry and so was not appended.
     pub duplicate_of: Option<(Offset, Offset)>,
     /// The batches as stored, for replication. Empty for a duplicate.
     pub bytes: Bytes,
@@ -43,12 +43,11 @@ impl Log {
     /// Appends batches at the log's end, under `leader_epoch`. They must have passed
     /// `raftsman_records::validate` or come from a coordinator.
     ///
-    /// The bytes are copied at most once, into a buffer in which offsets and epoch are set. That
-    /// buffer is written in one call (at the next flush, see [`Log::defer_writes`]) and shared with
-    /// the tail cache and the caller. If `batches` is the only reference to its buffer and fills
-    /// most of it, nothing is copied.
+    /// The bytes are copied at most once, into a buffer in which the offsets and the epoch are set. The tail cache and
+    /// the caller share that buffer, and it is written with one system call, possibly deferred (see
+    /// [`Log::defer_writes`]). Nothing is copied if `batches` is the only reference to its buffer and fills most of it.
     ///
-    /// A repeat of one of a producer's last five batches is not an error: see `duplicate_of`.
+    /// A retry of one of a producer's last five batches is not an error: see [`AppendInfo::duplicate_of`].
     ///
     /// # Errors
     /// After any error other than `Storage`, nothing was appended. `Storage` takes the log offline, and the state on
@@ -79,8 +78,8 @@ impl Log {
         self.write(checked, log_append_time, now)
     }
 
-    /// Returns whether the log has sequence numbers for the producer of the first batch in `batches`. If not, a leader
-    /// accepts any sequence number.
+    /// Returns whether the log has sequence numbers for the producer of the first batch in `batches`. A leader accepts
+    /// any sequence number from a producer for which it has none.
     pub fn knows_producer_of(&self, batches: &[u8]) -> bool {
         BatchHeader::parse(batches).is_ok_and(|header| self.producers.knows_sequences_of(&header))
     }
@@ -131,9 +130,9 @@ impl Log {
         self.write(CheckedBatches { is_replicated: false, ..checked }, None, now)
     }
 
-    /// Moves an empty log back to `start_offset`, so that it can accept a batch that begins before its log start
-    /// offset. The producer state is preserved, even after an error, because the reset may already have taken effect
-    /// when the caller retries.
+    /// Resets an empty log to the lower `start_offset`, so that it can accept a batch that begins before its log start
+    /// offset. The producer state is preserved even after an error, because a reset that failed may still have taken
+    /// effect, and the caller's retry would not restore that state.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
@@ -178,8 +177,8 @@ impl Log {
         Ok(())
     }
 
-    /// Checks Kafka's rules for sequence numbers. Returns the offsets of the original if a batch is
-    /// a duplicate.
+    /// Checks the producer epochs and sequence numbers as Kafka does. If a batch is a duplicate, returns the first and
+    /// last offset of the original batch.
     fn check_producers(
         &self,
         checked: &CheckedBatches,
@@ -211,8 +210,8 @@ impl Log {
         let mut latest = self.latest_epoch();
         for header in &checked.headers {
             let got = header.base_offset;
-            // Offset gaps are allowed, because the topic may have been compacted at some time. The replication stream
-            // ensures that no batch is skipped.
+            // Reject only offsets that are too low. Gaps are allowed, because the topic may have been compacted at some
+            // time. The replication stream ensures that no batch is skipped.
             if got < expected {
                 return Err(AppendError::UnexpectedOffset { expected, got });
             }
@@ -250,7 +249,7 @@ impl Log {
         let interval = self.config.index_interval_bytes;
         let deferral = self.deferral();
         let active = self.segments.last_mut().expect("a log always has a segment");
-        // Consumers read from the leader, so only its writes stay in the page cache.
+        // Keep only a leader's writes in the page cache, because consumers read from the leader.
         active.caches_writes = !is_replicated;
         let appended = active.append(&self.storage, &bytes, &headers, interval, deferral.as_ref());
         self.take_offline_unless_transient(appended)?;
@@ -322,8 +321,9 @@ impl Log {
     ) -> Result<(), StorageError> {
         let config = std::sync::Arc::clone(&self.config);
         if self.active().is_full_for(bytes, max_timestamp, last_offset, &config, now) {
-            // A follower of a compacted log may receive batches after a gap. The new segment still begins where the
-            // last one ends, so that recovery can distinguish a truncated segment from a compaction gap.
+            // A follower of a compacted log may receive batches after an offset gap. Start the new segment at the log
+            // end offset instead of the batch's offset, so that recovery does not mistake the gap for lost data. The
+            // exception is a gap too large for 32-bit relative offsets.
             let end = self.log_end_offset;
             let reaches = last_offset - end <= i64::from(i32::MAX);
             self.roll(if reaches { end } else { first_offset }, now)?;
@@ -337,7 +337,7 @@ impl Log {
         if active.base_offset == base_offset {
             return Ok(());
         }
-        // Only the active segment may have deferred writes.
+        // Write the deferred appends before rolling, because only the active segment may have any.
         active.write_deferred(&self.storage, active.size)?;
         active.seal(&self.storage, false)?;
         let seal = active.transactions.seal(&self.storage, active.base_offset)?;

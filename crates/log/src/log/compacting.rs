@@ -31,8 +31,8 @@ impl Log {
         self.compacted_upto
     }
 
-    /// Restores the entry from `cleaner-offset-checkpoint` when the log was opened. The entry applies only up
-    /// to the recovery point, because the log may have been truncated and written again after the checkpoint.
+    /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at
+    /// the recovery point, because the log may have been truncated and appended to after the checkpoint was written.
     pub fn restore_compacted_upto(&mut self, offset: Offset) {
         self.compacted_upto = offset.min(self.checkpointed_recovery_point);
     }
@@ -112,8 +112,8 @@ impl Log {
         }))
     }
 
-    /// Returns the aborted transactions that begin below `upto` and end at or after it. A transaction is indexed in the
-    /// segment of its marker, so the indexes below `upto` do not list these.
+    /// Returns the aborted transactions that begin below `upto` and end at or after it. The segments below `upto` do
+    /// not list them, because a transaction is indexed in the segment that holds its marker.
     fn aborted_across(&self, upto: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let mut aborted = Vec::new();
         for segment in self.segments.iter().filter(|segment| segment.base_offset >= upto) {
@@ -134,23 +134,25 @@ impl Log {
     /// [`Log::swap`]. Returns false if the log has changed so that the result is stale; the compaction must then stop.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then it is unchanged and the compaction is
-    /// over.
+    /// An I/O error. After a transient error, the log is unchanged and the compaction must stop. Any other error takes
+    /// the log offline.
     pub fn announce_swap(&mut self, group: &CleanedGroup) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(replaced) = self.replaced_by(group) else { return Ok(false) };
-        // These segments are below the recovery point, so they do not need the journal.
+        // Revoke the journal entries of the replaced segments, so that a replay cannot overwrite the compacted segment.
+        // No data is lost, because these segments are below the recovery point.
         self.forget_journalled(self.segments[replaced.end].base_offset)?;
         let files = CleanedFiles { storage: &self.storage, base_offset: group.base_offset };
         let renamed = files.rename(".cleaned", ".swap");
-        // `rename` skips missing files, for example if the directory was deleted. The swap has begun only if the log
+        // `rename` skips missing files, for example if the directory was deleted. The swap has begun only if the `.log`
         // file was renamed.
         let renamed = self.take_offline_unless_transient(renamed)?.into_paths();
         Ok(renamed.last().is_some_and(|path| path.to_string_lossy().ends_with(".log.swap")))
     }
 
-    /// Second step of a swap: renames the old segments' files to `.deleted` and reads from the new one from now on. The
-    /// next flush makes this durable. Returns false if the result is stale, like [`Log::announce_swap`].
+    /// Replaces the original segments with the compacted segment, after [`Log::announce_swap`]. The original files are
+    /// renamed to `.deleted`, and the next flush makes the renames durable. Returns false if the log has changed so
+    /// that the compacted segment is stale.
     ///
     /// # Errors
     /// As for [`Log::announce_swap`].
@@ -200,9 +202,9 @@ impl Log {
         (is_sealed && self.segments[replaced.clone()].iter().zip(&group.replaces).all(same)).then_some(replaced)
     }
 
-    /// Renames the old segments' files to `.deleted` and the new one's to their final names.
-    /// Returns the new paths of the old files. After a transient error all files get their old
-    /// names back; after any other they are left as after a crash.
+    /// Renames the original segments' files to `.deleted`, and the compacted segment's files to their final names.
+    /// Returns the `.deleted` paths. After a transient error, all renames are undone. After any other error, recovery
+    /// completes the swap when the log is next opened.
     fn rename_into_place(
         &self,
         group: &CleanedGroup,
@@ -225,8 +227,8 @@ impl Log {
         }
     }
 
-    /// Replaces the segments in `replaced` with the compacted segment in memory. Its files must already have their
-    /// final names.
+    /// Replaces the segments in `replaced` with the compacted `segment` in memory. The compacted segment's files must
+    /// already have their final names.
     fn put_in_place(
         &mut self,
         segment: Segment,
@@ -259,8 +261,8 @@ impl Log {
                 resealed => resealed?,
             }
         }
-        // The tail cache may still have records that were just dropped, including aborted ones that
-        // are no longer in the index.
+        // Evict the compacted range from the tail cache. The cache may still hold removed records, including aborted
+        // records that the transaction index no longer lists.
         self.tail.forget_below(upto);
         Ok(())
     }
@@ -277,8 +279,9 @@ impl Log {
         !self.deleted.is_empty() || self.has_segments_below_start()
     }
 
-    /// Returns the files of deleted segments that are due for removal. Remove them without the log's lock, because that
-    /// can take long. Any that remain are removed when the log is next opened.
+    /// Returns the files of deleted segments that are due for removal. The caller removes the files without the log's
+    /// lock, because removal can be slow. Files that the caller fails to remove are removed when the log is next
+    /// opened.
     pub fn take_due_deletions(&mut self, now: WallTime) -> Vec<PathBuf> {
         if self.deleted.is_empty() {
             return Vec::new();

@@ -3,8 +3,9 @@
 //! Each message, or compressed wrapper, becomes one batch with the same offsets. Replicas convert independently and
 //! their segments begin at different offsets, so only a one-to-one mapping gives all replicas the same batches.
 //!
-//! Old messages have no leader epoch, but replicas need one to find where their logs diverge. Old messages get
-//! the epoch of the preceding batch, normally 0. The epochs are then rebuilt from the batches.
+//! Legacy messages have no leader epoch, but replicas need epochs to find where their logs diverge. A converted message
+//! therefore gets the epoch of the preceding batch, normally 0. `leader-epoch-checkpoint` is then rebuilt from the
+//! batches.
 //!
 //! A converted segment replaces the original by one rename. Bytes that are neither a message nor a
 //! batch are copied unchanged, so that recovery decides whether they are a torn tail or corruption.
@@ -27,10 +28,10 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 const BLOCK_BYTES: usize = 256 * 1024;
-/// The maximum size of a converted segment, which is the highest position that an index entry can store. Small messages
-/// grow to more than twice their size, so a segment may have to be split.
+/// The maximum size of a converted segment, which is the highest position that an index entry can store. Conversion
+/// more than doubles the size of small messages, so a segment may have to be split.
 pub(super) const MAX_SEGMENT_BYTES: u64 = i32::MAX as u64;
-/// A conversion leaves this much of the disk free, for the replicas that are opened meanwhile.
+/// A conversion leaves this many bytes of disk space free, for other replicas that are opened at the same time.
 pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
 
 pub(super) struct Converter<'a> {
@@ -49,7 +50,7 @@ struct Original {
 }
 
 impl Converter<'_> {
-    /// Converts all segments that have old messages. Returns the number of converted segments.
+    /// Converts all segments that have legacy messages. Returns the number of converted segments.
     ///
     /// # Errors
     /// `LegacyFormat` for a message that cannot be converted or a full disk, or an I/O error.
@@ -119,8 +120,9 @@ impl Converter<'_> {
             && next_base > end
             && next_base - original.base_offset <= i64::from(i32::MAX)
         {
-            // Compaction has removed the last messages. Add a filler batch, because without a producer snapshot,
-            // recovery would mistake the offset gap for a lost segment.
+            // Compaction has removed the segment's last messages. Append an empty batch that ends at the next segment's
+            // base offset. Otherwise recovery, which has no producer snapshot here, would mistake the gap for a lost
+            // segment.
             output.push(&filler_batch(next_base - 1, epoch))?;
         }
         output.replace_original()?;
@@ -221,7 +223,8 @@ impl<'a> ConvertedFiles<'a> {
         self.write_buffer()?;
         let path = temporary_path(self.storage, self.base_offset);
         self.storage.fs.set_modified(&path, self.modified).context("set the time of", &path)?;
-        // `sync_context` is not used, because a failure is harmless: nothing relies on this file yet.
+        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
+        // temporary file yet.
         self.file.sync_data().context("write out", &path)?;
         self.finished.push(self.base_offset);
         Ok(())
@@ -235,8 +238,8 @@ impl<'a> ConvertedFiles<'a> {
         Ok(())
     }
 
-    /// Renames the converted files into place, replacing the original segment last. After a crash
-    /// before that, the next startup converts the original again, into files of the same names.
+    /// Renames the converted files into place, replacing the original segment last. If a crash comes before that last
+    /// rename, the next startup converts the original segment again and overwrites the files already renamed.
     fn replace_original(mut self) -> Result<(), StorageError> {
         self.finish_file()?;
         let storage = self.storage;
@@ -284,7 +287,7 @@ mod tests {
     use crate::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
     use crate::{Log, LogConfig};
 
-    /// Twelve old messages, and an aborted transaction at offsets 12 and 13.
+    /// Writes a segment with twelve legacy messages, followed by an aborted transaction at offsets 12 and 13.
     fn mixed_segment(fs: &MemoryFs) -> LogStorage {
         let storage = LogStorage::new(Arc::new(fs.clone()), Path::new("/t-0"));
         fs.create_directories(&storage.directory).unwrap();

@@ -16,11 +16,13 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 
 impl LogOpening {
-    /// Opens a log that may be corrupt, so that it can be repaired from other replicas. Unlike in [`open`](Self::open),
-    /// corrupt segments are accepted and listed by [`Log::incomplete_segments`]. A log that has lost its last batches
-    /// still fails to open: they may never have been replicated, so the replica must not claim them in an election.
-    /// Valid batches after a torn write are saved in the new directory `quarantine`. The topic id must be the one that
-    /// `LogDirectory::partitions` has found, and is not read again.
+    /// Opens a log that may be corrupt, so that it can be repaired from other replicas. Unlike [`open`](Self::open),
+    /// this accepts corrupt segments, which [`Log::incomplete_segments`] then lists.
+    ///
+    /// A log that has lost its last batches still fails to open. Those batches may never have been replicated, so the
+    /// replica must not claim to have them in a leader election. Valid batches after a torn write are saved in the new
+    /// directory `quarantine`. `self.topic_id` must come from `LogDirectory::partitions`, because `partition.metadata`
+    /// is not read again.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -66,7 +68,8 @@ impl LogOpening {
                 Keeping { corrupt_segments: true, ..keeping },
             );
         }
-        // A segment that `add_segments` has just sealed was loaded without a scan, so mark it as corrupt here.
+        // Mark the corrupt segments as incomplete. The last `load_log` may have missed one: it does not scan a former
+        // active segment once `add_segments` has added a segment after it.
         for segment in opened.iter_mut().flat_map(|(log, _)| &mut log.segments) {
             segment.is_incomplete |=
                 corrupt.iter().any(|(base, at)| *base == segment.base_offset && *at < segment.size);
@@ -93,8 +96,9 @@ fn add_segments(
 ) -> Result<bool, StorageError> {
     let lengths = segment_lengths(storage)?;
     let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
-    // Each roll writes a snapshot, so a snapshot at the end of this file shows that the next segment is
-    // lost. A lost first segment has already been detected by its orphaned indexes.
+    // Each roll writes a producer snapshot. If this file ends cleanly at `offset` and a snapshot exists there, a
+    // segment that began at `offset` is lost. If the file itself is missing, `list_segments` has found the indexes of a
+    // lost first segment.
     let is_lost = match lengths.get(&base_offset) {
         Some(length) => *length == position && has_snapshot(storage, offset)?,
         None => true,
@@ -114,8 +118,8 @@ fn add_segments(
     Ok(!new_bases.is_empty())
 }
 
-/// Returns the end offset of a corrupt log, which is at least `protected_end`, and whether the last batch is intact. A
-/// torn write after that batch is ignored, and the repair removes it.
+/// Returns the end offset of a corrupt log, which is at least `protected_end`, and whether the log's last batch is
+/// intact. A torn write after the last batch is ignored here, and removed later by the repair.
 fn end_of_log(
     storage: &LogStorage,
     recovery_point: Offset,

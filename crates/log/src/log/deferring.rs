@@ -10,8 +10,8 @@ use crate::tail_cache::CacheBudget;
 
 impl Log {
     /// Enables or disables deferred writes, which are off by default. A deferred append is readable immediately, but
-    /// stays in memory until the next flush writes many appends in one call, at half the cost. Enable this only if
-    /// batches are not acknowledged before they are flushed.
+    /// stays in memory until the next flush. The flush writes many appends in one system call, which halves the cost.
+    /// Enable this only if batches are acknowledged no earlier than their flush.
     ///
     /// Without a journal, deferral applies only to appends of at least `LogConfig::defer_from_bytes`, and to those that
     /// follow a deferred one. After deferral is switched off, pending appends are written by the next append or
@@ -45,8 +45,8 @@ impl Log {
         Ok(())
     }
 
-    /// Returns whether to call [`Log::begin_early_write`]. That is the case when the appends deferred since this method
-    /// last returned true are too large for the journal.
+    /// Returns whether to call [`Log::begin_early_write`] now. That is the case once more than `MAX_JOURNALLED_BYTES`
+    /// were deferred since the last flush or the last true result, so that the next flush cannot use the journal.
     pub fn request_early_write(&mut self) -> bool {
         self.active().request_write(MAX_JOURNALLED_BYTES)
     }

@@ -8,12 +8,12 @@ use crate::error::StorageError;
 use crate::segment::{FindError, Segment};
 use crate::storage::LogStorage;
 
-/// Compares the leader epochs of scanned batches with the checkpoint file. A batch's epoch is not
-/// covered by its CRC.
+/// Compares the leader epochs of scanned batches with `leader-epoch-checkpoint`. This detects a corrupt epoch, which
+/// the batch's CRC does not cover.
 ///
-/// After a power cut the file may be older than the batches; then all newer batches contradict the file. If only one
-/// batch contradicts the file, and later batches agree with the file, there is corruption: either the batch has a wrong
-/// epoch or the file a wrong start offset.
+/// After a power failure the file may be older than the batches, in which case all newer batches contradict it. A
+/// single contradicting batch, followed by batches that agree with the file, indicates corruption instead: either the
+/// batch has a wrong epoch, or the file has a wrong start offset.
 #[derive(Debug, Clone, Default)]
 pub(super) struct EpochComparison {
     contradictions: usize,
@@ -31,7 +31,8 @@ pub(super) struct SuspectBatch {
 }
 
 impl EpochComparison {
-    /// Compares the next batch; `locate` returns its file and position.
+    /// Compares the next batch's epoch with the checkpointed epochs in `stored`. `locate` returns the batch's segment
+    /// path and byte position.
     pub(super) fn note(&mut self, stored: &EpochCache, header: &BatchHeader, locate: impl FnOnce() -> (PathBuf, u64)) {
         let (first, last) = (stored.epoch_of(header.base_offset), stored.epoch_of(header.last_offset()));
         match last {
@@ -42,8 +43,8 @@ impl EpochComparison {
             }
             Some(_) => {}
         }
-        // An epoch never begins within a batch. If the file says that one does, count two contradictions, so that the
-        // file is blamed rather than the batch.
+        // A leader epoch cannot start in the middle of a batch. If the checkpoint file says otherwise, count two
+        // contradictions, so that `corrupt` does not blame the batch for the file's error.
         self.contradictions += if first.is_some() && first != last { 2 } else { 1 };
         let base_offset = header.base_offset;
         self.suspect.get_or_insert_with(|| {
@@ -59,7 +60,7 @@ impl EpochComparison {
     }
 }
 
-/// Returns whether the batch at an offset has the epoch that the checkpoint file has for that offset.
+/// Returns whether the batch at `offset` has the leader epoch that `leader-epoch-checkpoint` (`stored`) lists for it.
 pub(super) fn agrees_at(
     storage: &LogStorage,
     stored: &EpochCache,
@@ -71,7 +72,8 @@ pub(super) fn agrees_at(
     }
     let file = segment.reader(storage)?;
     match segment.find(storage, &*file, offset) {
-        // The log may start within a batch that is older than the file's first epoch.
+        // Accept offsets for which the file has no epoch. The log may start in the middle of this batch, so the batch
+        // may begin before the file's first entry.
         Ok(Some(found)) => {
             let epoch = found.header.partition_leader_epoch;
             let file_epoch = |offset| stored.epoch_of(offset).is_none_or(|file_epoch| file_epoch == epoch);

@@ -1,5 +1,5 @@
-//! Restores the leader epochs when a log is opened: from the checkpoint file, as far as the batches
-//! confirm it.
+//! Restores the leader epochs when a log is opened. They are read from `leader-epoch-checkpoint` and verified against
+//! the batches.
 
 use super::epoch_comparison::agrees_at;
 use super::recovery::LoadedSegments;
@@ -7,9 +7,9 @@ use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::storage::LogStorage;
 
-/// Combines the checkpoint file with the epochs of the scanned batches, which take precedence. An
-/// epoch that wrote nothing is only in the file and is kept. If batches contradict the file, the
-/// epochs are rebuilt from all batches.
+/// Combines the epochs in `leader-epoch-checkpoint` (`stored`) with those of the batches that recovery scanned, which
+/// take precedence. An epoch without batches exists only in the file, and is kept. If unscanned batches contradict the
+/// file, the epochs are rebuilt from all batches.
 pub(super) fn restore_epochs(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -40,8 +40,9 @@ pub(super) fn restore_epochs(
     Ok(epochs)
 }
 
-/// Rebuilds the leader epochs from the batches. Returns the stored epochs instead if at most one batch contradicts them
-/// or the batches are out of order. That indicates a corrupt batch, which is reported when it is read.
+/// Rebuilds the leader epochs from the batches. Returns `stored` instead if at most one batch contradicts it, or if the
+/// batches are out of order. Both cases suggest that a batch is corrupt rather than the file, and reading that batch
+/// reports the corruption.
 fn rebuild(
     storage: &LogStorage,
     stored: Option<EpochCache>,
@@ -58,7 +59,7 @@ fn rebuild(
             in_order &= epochs.accepts(epoch);
             let file_epoch = |offset| stored.as_ref().and_then(|stored| stored.epoch_of(offset));
             let (first, last) = (file_epoch(header.base_offset), file_epoch(header.last_offset()));
-            // An epoch never begins within a batch, so the file is wrong if it says that one does.
+            // A leader epoch cannot start in the middle of a batch, so a checkpoint file that says otherwise is wrong.
             file_is_wrong |= first.is_some() && first != last;
             contradictions += usize::from(last.is_some_and(|file_epoch| file_epoch != epoch));
             // Start the epoch at the end of the previous batch, because batches removed by compaction may have had this
@@ -78,7 +79,8 @@ fn rebuild(
     }
 }
 
-/// Returns whether the unscanned batches around the start of each epoch agree with the file.
+/// Spot-checks `leader-epoch-checkpoint` (`stored`) against the part of the log that recovery did not scan. Returns
+/// whether the batches on both sides of each epoch boundary have the listed epochs.
 fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) -> Result<bool, StorageError> {
     let upto = loaded.scanned_from.unwrap_or(loaded.log_end_offset);
     let first = loaded.segments.first().map_or(0, |first| first.base_offset);

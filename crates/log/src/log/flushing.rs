@@ -9,8 +9,8 @@ use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
 
 impl Log {
-    /// Returns whether the whole log is durable in its own files, including indexes, snapshots and epochs. Data that
-    /// recovery truncated may come back after a power cut, and is then truncated again.
+    /// Returns whether the whole log is durable without the journal, including indexes, snapshots and epochs. A
+    /// truncation by recovery need not be durable: if a power failure undoes it, the next recovery repeats it.
     pub fn is_flushed(&self) -> bool {
         self.synced_offset >= self.log_end_offset
             && self.epoch_version <= self.epoch_version_durable
@@ -69,13 +69,13 @@ impl Log {
         dirty.map(ticket_file).collect()
     }
 
-    /// Applies the outcome of a ticket's sync and returns the flushed offset. A ticket from before
-    /// a truncation, or one that was not synced, changes nothing: the next flush does its work.
+    /// Applies the result of a ticket's sync and returns the flushed offset. A ticket is ignored if it was never synced
+    /// or if the log was truncated after `begin_flush`. The next flush then syncs the ticket's files.
     ///
     /// # Errors
-    /// The sync's error. The log goes offline until it is reopened: after a failed sync the content of
-    /// the disk is unknown, and a second sync that succeeds proves nothing. After a transient error the
-    /// log is unchanged, and the next flush does the work.
+    /// The sync's error. After a transient error, the log is unchanged and the next flush retries. Any other error
+    /// takes the log offline until it is reopened, because a failed fsync leaves the content of the disk unknown even
+    /// if a later fsync succeeds.
     pub fn complete_flush(&mut self, ticket: FlushTicket) -> Result<Offset, LogError> {
         self.check_online()?;
         let Some(outcome) = ticket.outcome.into_inner() else { return Ok(self.flushed_offset) };
@@ -114,7 +114,7 @@ impl Log {
         self.storage.fs.open_files().is_some_and(|files| files.wants_flush())
     }
 
-    /// Flushes on this thread.
+    /// Flushes the log, blocking the calling thread, and returns the flushed offset.
     ///
     /// # Errors
     /// As for [`Log::complete_flush`].
@@ -134,8 +134,9 @@ impl Log {
         }
     }
 
-    /// Returns whether `flush.messages` or `flush.ms` call for a flush now; `flush.ms` is measured from the last time
-    /// that this method returned true. The broker may have to flush earlier, to acknowledge batches.
+    /// Returns whether `flush.messages` or `flush.ms` call for a flush now. `flush.ms` is measured from the last time
+    /// that this method returned true. Independently of these settings, the broker may flush in order to acknowledge
+    /// batches.
     pub fn flush_is_due(&mut self, now: WallTime) -> bool {
         let unflushed = (self.log_end_offset - self.flushed_offset).max(0) as u64;
         if unflushed == 0 {
@@ -162,9 +163,9 @@ impl Log {
         Ok(())
     }
 
-    /// First half of closing a log, for closing many logs with one sync of their volume. Writes the
-    /// indexes and a producer snapshot. Continue with `begin_flush`, a sync of the ticket if there
-    /// is one, `complete_flush` and `release_files`.
+    /// Starts closing the log by writing its indexes and a producer snapshot. Use this instead of [`Log::close`] to
+    /// close many logs with one sync of their volume. Then call `begin_flush`, sync the ticket if there is one, and
+    /// call `complete_flush` and `release_files`.
     ///
     /// # Errors
     /// An I/O error. The log goes offline, unless the error is transient.

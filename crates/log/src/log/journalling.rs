@@ -9,8 +9,9 @@ use crate::error::{LogError, StorageError};
 use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
-/// The most bytes of one log that a flush writes to the journal. A larger flush goes directly to the segment. Flushes
-/// grow when the disk is overloaded, so this limit also avoids writing data twice under load.
+/// The maximum number of bytes that one flush of a log writes to the journal. A larger flush syncs the segment instead.
+/// Journalled data is written twice, and flushes grow when the disk is overloaded, so this limit also relieves an
+/// overloaded disk.
 pub(super) const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
@@ -50,8 +51,8 @@ impl Log {
         self.begin_flush().map(GroupTicket::Files)
     }
 
-    /// Returns whether batches are the only unflushed state. The journal cannot make anything else durable, because a
-    /// replay only writes batches into existing segments.
+    /// Returns whether batches are the only unflushed state. Only then can a flush use the journal, because a replay
+    /// just writes batches into existing segments.
     fn has_only_batches_to_flush(&self) -> bool {
         !self.is_new
             && self.names_changed <= self.names_synced
@@ -65,8 +66,8 @@ impl Log {
         let active = self.segments.last()?;
         let position = active.durable_size();
         let bytes = active.size - position;
-        // If too many open files are unsynced, sync the segment so that its file can be closed. This does not apply if
-        // all new batches are deferred, because they keep no file open.
+        // If too many open files are unsynced, bypass the journal and sync the segment, so that its file can be closed.
+        // This is unnecessary if all new batches are still in memory (deferred), because the file has nothing to sync.
         let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
         if bytes > MAX_JOURNALLED_BYTES || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
@@ -86,8 +87,9 @@ impl Log {
         })
     }
 
-    /// Counts a ticket's batches as flushed, unless the log was truncated since. Returns the flushed
-    /// offset. The commit must have begun after the ticket was made.
+    /// Counts a ticket's batches as flushed, unless the log was truncated after the ticket was created. Returns the
+    /// flushed offset. The `JournalCommit` must come from a [`Journal::commit`] that began after the ticket was
+    /// created.
     ///
     /// # Errors
     /// The log is offline.
@@ -102,8 +104,8 @@ impl Log {
         Ok(self.flushed_offset)
     }
 
-    /// Revokes all of this log's journal entries, so that no replay writes to its segments. The log is
-    /// flushed first, so that nothing is lost if the caller's change then fails.
+    /// Flushes the log and then revokes all of its journal entries, so that no replay writes to its segments. Call this
+    /// before replacing segment data. The flush ensures that no records are lost if the replacement fails.
     pub(super) fn leave_journal(&mut self) -> Result<(), LogError> {
         if self.journal.as_ref().is_some_and(|(journal, at)| journal.has(*at, Offset::MAX)) {
             self.flush(self.last_flush)?;

@@ -1,4 +1,4 @@
-//! The log itself, with one file for each of its operations.
+//! The [`Log`] type. Each submodule implements one group of its operations.
 
 mod append;
 mod compacting;
@@ -56,7 +56,7 @@ use crate::segment::Segment;
 use crate::storage::LogStorage;
 use crate::tail_cache::{CacheBudget, TailCache};
 
-/// One partition's log on one disk. The crate's documentation has the rules that always hold.
+/// One partition's log on one disk. The crate documentation lists its invariants.
 #[derive(Debug)]
 pub struct Log {
     storage: LogStorage,
@@ -99,11 +99,11 @@ pub struct Log {
     /// The content of this log's `recovery-point-cap` file, if it exists: upper bounds on the checkpointed offsets (see
     /// `partition_files`).
     caps: Option<Caps>,
-    /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal. A
-    /// power failure can restore the file until that removal is synced.
+    /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal.
+    /// Until the directory is synced, a power failure can undo the removal.
     lifted_caps: Option<(Caps, u64)>,
-    /// The recovery point in the directory's checkpoint file, lowered if the log was truncated below it since.
-    /// Compaction does not go past this offset.
+    /// The recovery point in the directory's checkpoint file, or the truncation point if the log was since truncated
+    /// below it. Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
     compacted_upto: Offset,
     /// The number of compactions started, used to reject the results of all but the latest one.
@@ -144,9 +144,9 @@ impl Log {
         self.generation
     }
 
-    /// Returns whether [`Log::restore_log_start_offset`] would accept this checkpointed log start offset after a power
-    /// failure now. An offset above the limit in `recovery-point-cap` is ignored. That file exists from the log's
-    /// creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
+    /// Returns whether the log start offset `checkpointed` would be restored if the power failed now.
+    /// [`Log::restore_log_start_offset`] ignores an offset above the limit in `recovery-point-cap`. That file exists
+    /// from the log's creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)
@@ -162,9 +162,8 @@ impl Log {
         self.flushed_offset
     }
 
-    /// Returns the offset below which all records are durable without the journal. It is the log's entry in the
-    /// directory's `recovery-point-offset-checkpoint`: call [`Log::on_recovery_point_checkpointed`] after it was
-    /// written there.
+    /// Returns the offset below which all records are durable without the journal. The caller writes this offset to
+    /// `recovery-point-offset-checkpoint`, and then calls [`Log::on_recovery_point_checkpointed`].
     pub fn recovery_point(&self) -> Offset {
         self.synced_offset
     }
@@ -174,7 +173,7 @@ impl Log {
     /// its high watermark.
     pub fn last_stable_offset(&self) -> Offset {
         let first_open = self.producers.first_open_transaction();
-        // The first records of the transaction may be deleted.
+        // Never return less than the log start offset: the transaction's first records may have been deleted.
         first_open.map_or(self.log_end_offset, |first| first.max(self.log_start_offset))
     }
 
@@ -222,10 +221,12 @@ impl Log {
         self.epochs.oldest().filter(|oldest| epoch >= *oldest).and_then(|_| self.end_offset_for(epoch))
     }
 
-    /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this first, even with
-    /// nothing to append (KIP-101). No file is touched before the epoch's first batch, so that a broker can take over
-    /// thousands of partitions quickly. A restart may lose an epoch without batches. That is harmless: after the
-    /// restart this broker no longer leads in that epoch, and the previous epoch ends at the same offset either way.
+    /// Records that `epoch` starts at `start`, which must be the log end offset. A new leader calls this before its
+    /// first append (KIP-101).
+    ///
+    /// The epoch is written to disk only with its first batch, so that a broker can become the leader of thousands of
+    /// partitions quickly. A restart may therefore lose an epoch without batches. That is harmless: the restarted
+    /// broker no longer leads in that epoch, and the previous epoch ends at the same offset either way.
     ///
     /// # Errors
     /// `OffsetOutOfRange` if `start` is not the log's end, `StaleLeaderEpoch` for an older epoch,
@@ -245,14 +246,14 @@ impl Log {
         Ok(())
     }
 
-    /// Closes the files and clears the cache of a log that is not in use. A file with unsynced
-    /// bytes stays open, because only its handle is sure to report a failed write-back. Returns
-    /// whether everything was closed.
+    /// Closes the files and clears the tail cache of an idle log. Returns whether all files were closed. A file with
+    /// unsynced bytes stays open, because a newly opened handle might not report a failed write-back.
     pub fn release_files(&mut self) -> bool {
         self.release_files_with(Segment::close_file)
     }
 
-    /// Like [`Log::release_files`], but keeps files open for the few minutes in which they can serve zero-copy reads.
+    /// Like [`Log::release_files`], but keeps a file open while its recent batches can still serve zero-copy reads,
+    /// which lasts a few minutes.
     pub fn release_cold_files(&mut self) -> bool {
         self.release_files_with(Segment::close_cold_file)
     }
@@ -288,10 +289,10 @@ impl Log {
         }
     }
 
-    /// Takes the log offline if a change to its files failed. Do not use this for read errors, because the data is
-    /// still on disk.
+    /// Takes the log offline if `result`, the outcome of a change to its files, is an error. Do not use this for reads,
+    /// because a failed read leaves the files intact.
     fn take_offline_on_error<T>(&mut self, result: Result<T, StorageError>) -> Result<T, StorageError> {
-        // The change has started, so even a transient error leaves it half done.
+        // Treat even a transient error as permanent, because the change may be half done.
         let result = result.map_err(StorageError::into_permanent);
         if let Err(error) = &result {
             tracing::error!(log = %self.storage.directory.display(), %error, "taking the log offline until it is opened again");

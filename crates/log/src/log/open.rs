@@ -34,7 +34,7 @@ pub enum PreviousShutdown {
     UncleanSynced,
 }
 
-/// The parameters for opening a log, for callers that want to follow the progress.
+/// The parameters for opening a log. Unlike [`Log::open`], [`LogOpening::open`] reports its progress.
 /// [`Log::open_unsynced`] and [`Log::open_synced`] describe the effect of `shutdown`.
 #[derive(Debug, Clone)]
 pub struct LogOpening {
@@ -45,8 +45,8 @@ pub struct LogOpening {
     pub shutdown: PreviousShutdown,
     /// Everything below this offset was flushed.
     pub recovery_point: Offset,
-    /// The high watermark in the directory's checkpoint file, or 0 if there is none. It is lowered if the log was
-    /// truncated or recreated since; [`Log::known_high_watermark`] returns the result.
+    /// The high watermark in the directory's checkpoint file, or 0 if there is none. Opening lowers the value if the
+    /// log was truncated or recreated after the checkpoint. [`Log::known_high_watermark`] returns the adjusted value.
     pub high_watermark: Offset,
     pub now: WallTime,
 }
@@ -134,9 +134,9 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
-    /// Like [`Log::open_unsynced`] after an unclean shutdown, for a directory whose volume was
-    /// synced since (`dir::LogDirectory::sync_volume`): existing data counts as flushed. Only the
-    /// changes that recovery makes are left to the next flush; see [`Log::is_flushed`].
+    /// Like [`Log::open_unsynced`] after an unclean shutdown, but all existing data counts as flushed. The caller must
+    /// first sync the directory's volume with `LogDirectory::sync_volume`. Only the changes that recovery makes are
+    /// left to the next flush; see [`Log::is_flushed`].
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
@@ -176,7 +176,7 @@ impl Log {
         let files = list_segments(&storage, &entries, recovery_point)?;
         let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
         if stored_id.is_none() && files.values().all(|length| *length == 0) {
-            // The log was never used: a crash came before its first flush.
+            // Recreate the log. It has neither a topic id nor records, so a crash came before its first flush.
             return Ok((create(LogStorage::new(fs, storage.directory), topic_id, config, now)?, Recovery::default()));
         }
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
@@ -196,7 +196,8 @@ impl Log {
         loaded.recovery.converted_segments = converted;
         let has_none = loaded.segments.is_empty();
         if has_none {
-            // A crash interrupted a reset of the log. The checkpoint files still describe the old one.
+            // The log has no segments, so a crash interrupted a reset. Cap its checkpointed offsets at 0, because they
+            // describe the log before the reset.
             write_caps(&storage, Caps::default())?;
             caps = Some(Caps::default());
             loaded.segments.push(Segment::create(&storage, 0, now, &config)?);
@@ -214,7 +215,7 @@ impl Log {
         if shutdown == PreviousShutdown::Unclean {
             log.resync_last_roll(recovery_point);
         }
-        // The checkpoint file may still have the high watermark of an earlier partition of this name.
+        // Cap the checkpointed high watermark, which may belong to an earlier partition of the same name.
         log.on_high_watermark_updated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
         log.restore_corruption_marks(&entries)?;
         log.restore_producers(snapshots_among(&entries))?;
@@ -234,7 +235,7 @@ impl Log {
         }
     }
 
-    /// Creates a log from the loaded segments, with its epochs but without its producers.
+    /// Creates a log from the loaded segments and restores its leader epochs. The caller restores the producer state.
     fn of_segments(
         storage: LogStorage,
         mut loaded: LoadedSegments,
@@ -251,11 +252,11 @@ impl Log {
         let was_scanned = loaded.scanned_from.is_some();
         let is_unsynced = was_scanned && shutdown != PreviousShutdown::UncleanSynced;
         if is_unsynced {
-            // Sync the epoch file too. If a power failure dropped an epoch from it, recovery would truncate that
-            // epoch's only batch.
+            // Make the next flush sync `leader-epoch-checkpoint` too. If a power failure dropped an epoch with a single
+            // batch from the file, recovery would consider that batch corrupt and truncate it.
             loaded.side_files.push(storage.directory.join(EPOCH_FILE_NAME));
         } else {
-            // Recovery has already synced the truncation of any torn tail.
+            // Count all segments as synced. If recovery truncated a torn tail, it has already synced that truncation.
             loaded.segments.iter_mut().for_each(|segment| segment.synced_size = segment.size);
         }
         let flushed_offset = if is_unsynced { recovery_point.clamp(0, log_end_offset) } else { log_end_offset };
@@ -316,9 +317,9 @@ impl Log {
     }
 }
 
-/// Creates an empty log. Nothing is synced, because nothing has been acknowledged yet: the first flush makes the names
-/// and small files durable together with the first batches. The recovery point is capped at 0, because the checkpoint
-/// file may still have an entry for an earlier partition of the same name.
+/// Creates an empty log. Nothing is synced, because nothing has been acknowledged yet. The first flush syncs the new
+/// directory and its files together with the first batches. `recovery-point-cap` caps the recovery point at 0, because
+/// the checkpoint file may still have an entry for an earlier partition of the same name.
 fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: WallTime) -> Result<Log, LogError> {
     let directory = Arc::clone(&storage.directory);
     storage.fs.create_directories(&directory).context("create", &directory)?;
@@ -353,8 +354,8 @@ fn adopt_topic_id(storage: &LogStorage, stored: Option<TopicId>, expected: Topic
     }
 }
 
-/// Lists the segment files: base offset and length. Removes what a crash left: temporary files,
-/// deleted segments, and indexes without a log file.
+/// Returns the file length of each segment, by base offset. Also removes the leftovers of a crash: temporary files,
+/// `.deleted` files, and indexes without a `.log` file.
 ///
 /// An index without a log file, below the first segment, means that a segment was lost. An interrupted deletion cannot
 /// leave such an index, because deletion renames the indexes first.

@@ -1,5 +1,5 @@
-//! The small files of a partition's directory except for the epochs: `partition.metadata`, producer
-//! snapshots, and `recovery-point-cap`, which is our own.
+//! Reads and writes the small files in a partition's directory: `partition.metadata`, producer snapshots, and
+//! `recovery-point-cap`, which Kafka does not have. `leader-epoch-checkpoint` is handled in `epoch_file`.
 //!
 //! The recovery point is stored in a checkpoint file of the log directory, which is written only periodically. After a
 //! truncation below the recovery point, the checkpoint would be too high, and a torn tail would look like corruption of
@@ -32,7 +32,8 @@ pub(crate) fn read_topic_id(fs: &dyn FileSystem, directory: &Path) -> Result<Opt
     let path = directory.join(TOPIC_ID_NAME);
     let Some(bytes) = read_small(fs, &path)? else { return Ok(None) };
     if bytes.iter().all(|byte| *byte == 0) {
-        // A power cut came before the log's first flush.
+        // Treat an empty or zero-filled file as missing. A power failure before the log's first flush leaves such a
+        // file.
         return Ok(None);
     }
     let text = String::from_utf8_lossy(&bytes);
@@ -49,7 +50,7 @@ pub(super) fn topic_id_path(storage: &LogStorage) -> PathBuf {
     storage.directory.join(TOPIC_ID_NAME)
 }
 
-/// Writes the topic id. The next flush has to sync it.
+/// Writes `partition.metadata` without an fsync. The next flush must sync the file.
 pub(super) fn write_topic_id(storage: &LogStorage, topic_id: TopicId) -> Result<(), StorageError> {
     let text = format!("version: 0\ntopic_id: {topic_id}\n");
     write_renamed(&*storage.fs, &topic_id_path(storage), text.as_bytes(), false)
@@ -65,7 +66,8 @@ pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
 pub(super) struct Caps {
     /// The highest checkpointed recovery point that is still valid.
     pub recovery_point: Offset,
-    /// The highest checkpointed log start offset that is still valid. The records below it have not changed.
+    /// The highest checkpointed log start offset that is still valid. No truncation has replaced the records below this
+    /// offset.
     pub log_start: Offset,
 }
 
@@ -80,7 +82,7 @@ pub(super) fn read_caps(storage: &LogStorage) -> Result<Option<Caps>, StorageErr
     });
     match offsets.as_deref() {
         Ok([recovery_point, log_start]) => Ok(Some(Caps { recovery_point: *recovery_point, log_start: *log_start })),
-        // Older versions did not limit the log start.
+        // Older Raftsman versions wrote only the recovery point cap.
         Ok([recovery_point]) => Ok(Some(Caps { recovery_point: *recovery_point, log_start: 0 })),
         _ => Ok(Some(Caps::default())),
     }
@@ -132,8 +134,9 @@ pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }
 
-/// Writes a producer snapshot as of `offset`. It includes `seal`, the length and CRC of the transaction index of the
-/// segment that ends there. The next flush must sync the snapshot; until then, its CRC detects a torn write.
+/// Writes a producer snapshot as of `offset`. The snapshot includes `seal`, the length and CRC of the transaction index
+/// of the segment that ends at `offset`. The next flush must sync the snapshot. If the power fails before that, the
+/// snapshot's CRC reveals a torn write.
 pub(super) fn write_snapshot(
     storage: &LogStorage,
     offset: Offset,
@@ -200,8 +203,8 @@ impl Log {
     /// truncation.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then `recovery-point-cap` stays until the
-    /// next call.
+    /// An I/O error. After a transient error, `recovery-point-cap` stays until the next call. Any other error takes the
+    /// log offline.
     pub fn on_recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
         self.check_online()?;
         if recovery_point > self.synced_offset {

@@ -18,7 +18,8 @@ use crate::storage::LogStorage;
 pub enum Transfer {
     /// All batches are in the process's memory.
     Copy,
-    /// The first batches may be pinned in the page cache, from where they can only be sent to a socket.
+    /// The first batches may be returned as references to the page cache ([`ReadData::pinned`]), which can only be sent
+    /// to a socket.
     ZeroCopy,
 }
 
@@ -30,8 +31,8 @@ pub struct ReadData {
     /// The batches in order; each chunk has only whole batches. The first batch may begin before
     /// the requested offset.
     pub chunks: Chunks,
-    /// The offset after the last batch, where the next read continues. The requested offset if
-    /// nothing was read.
+    /// The offset after the last returned batch, where the next read continues. If nothing was read, this is the
+    /// requested offset.
     pub next_offset: Offset,
     /// The size of the first batch, if nothing was read because that batch exceeds the limit.
     pub oversized_bytes: Option<usize>,
@@ -82,7 +83,8 @@ impl ReadState {
         (taken, self.remaining_bytes == 0)
     }
 
-    /// Pins as many batches from `position` on as possible, and returns the position after them.
+    /// Adds as many batches from `position` on as possible to `data.pinned` (zero-copy), and returns the file position
+    /// after them.
     fn pin(&mut self, segment: &Segment, file: &dyn File, mut position: u64) -> u64 {
         while self.transfer == Transfer::ZeroCopy
             && self.data.chunks.is_empty()
@@ -98,7 +100,7 @@ impl ReadState {
         position
     }
 
-    /// Lets later reads pin the batches that this read has verified.
+    /// Marks the batches that this read has checked as verified, so that later reads can serve them with zero-copy.
     fn mark_verified(&self, segment: &Segment, file: &dyn File, position: u64, batches: &Bytes) {
         if self.transfer == Transfer::ZeroCopy {
             segment.mark_verified(file, position, batches);
@@ -205,8 +207,8 @@ impl Log {
         Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over, transfer: Transfer::Copy })
     }
 
-    /// Reads from the tail cache. Returns false if `from` is not in it. Data of sealed segments is always read from the
-    /// file, so that corruption is noticed early and not after a restart.
+    /// Reads from the tail cache. Returns false if `from` is not cached or not in the active segment. Older segments
+    /// are always read from their files, so that corruption is noticed early instead of after a restart.
     fn read_cached(&self, from: Offset, reading: &mut ReadState) -> bool {
         if self.segments.last().is_some_and(|active| from < active.base_offset) {
             return false;
@@ -233,7 +235,7 @@ impl Log {
                     let source = BatchError::Truncated { needed: BATCH_HEADER_BYTES, available: 0 };
                     return Err(ReadError::Corrupt { path: segment.path(storage), position: segment.size, source });
                 }
-                // Return the valid batches before the corruption first.
+                // Return the valid batches read so far. The next read reports the corruption.
                 Err(ReadError::Corrupt { .. }) if !reading.data.is_empty() => break,
                 outcome => return outcome.map(|_| ()),
             }
@@ -259,7 +261,8 @@ impl Log {
             return Ok(false);
         };
         let FoundBatch { mut position, header, offset_is_confirmed } = first;
-        // Stop at `upto`, unless the batch ends beyond its segment. That is corruption, which is reported below.
+        // Stop if the batch ends after `upto`. A batch that also ends after the segment's end offset is corrupt, so let
+        // the checks below report it.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);
         }
@@ -306,7 +309,8 @@ impl Log {
             if let Some(problem) = problem.filter(|_| taken == good && !done) {
                 return Err(problem);
             }
-            // An incomplete batch at the end means that it exceeds the remaining limit.
+            // The read is also complete if the block ends with a partial batch, because that batch exceeds the
+            // remaining byte limit.
             if done || taken < block.len() {
                 return Ok(true);
             }
@@ -315,7 +319,8 @@ impl Log {
     }
 }
 
-/// Pins the first batches in `offsets` if possible. Returns the offset and the batch at which the read continues.
+/// Serves the first batches in `offsets` with zero-copy, if possible. Returns the offset and the batch from which the
+/// caller continues by copying, or `None` if the segment has no further batch.
 fn find_first_to_copy(
     storage: &LogStorage,
     segment: &Segment,

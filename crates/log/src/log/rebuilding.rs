@@ -74,7 +74,7 @@ impl Log {
     }
 
     fn restore_epoch_file(&mut self) -> Result<bool, StorageError> {
-        // The next flush replaces the file anyway.
+        // Skip the check if the file is known to be outdated, because the next flush rewrites it anyway.
         if !self.epoch_file.has(self.epoch_version) {
             return Ok(false);
         }

@@ -7,9 +7,9 @@ use crate::error::ReadError;
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Returns the timestamp of the batch that contains `offset`, in milliseconds since 1970, or -1 if it has none.
-    /// Deleted and compacted records have the time of the next batch. Returns `None` if the batch is not among the
-    /// recent ones that are kept in memory.
+    /// Returns the timestamp of the batch that contains `offset`, in milliseconds since 1970, or -1 if the batch has
+    /// none. If the record was deleted or compacted away, the next batch is used. Returns `None` if the batch is not in
+    /// the tail cache.
     pub fn recent_time_of(&self, offset: Offset) -> Option<i64> {
         let (_, _, bytes) = self.tail.appends_from(offset)?.next()?;
         let mut position = 0;
@@ -22,8 +22,8 @@ impl Log {
         None
     }
 
-    /// Like [`Log::recent_time_of`] for any record, from the log's files. Returns `None` if there is no batch from this
-    /// offset on. May wait for the disk.
+    /// Like [`Log::recent_time_of`], but reads the segment files, so it works for any offset and may block on the disk.
+    /// Returns `None` if there is no batch at or after `offset`.
     ///
     /// # Errors
     /// Corrupt data or an I/O error.

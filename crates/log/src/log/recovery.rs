@@ -24,7 +24,7 @@ const PROGRESS_BYTES: u64 = 1 << 20;
 pub struct Recovery {
     /// Bytes whose CRCs were checked.
     pub scanned_bytes: u64,
-    /// Bytes truncated after the last valid batch, never below the recovery point.
+    /// Bytes truncated after the last valid batch. Recovery never truncates below the recovery point.
     pub truncated_bytes: u64,
     /// Segments removed because they came after the truncation point.
     pub removed_segments: usize,
@@ -34,7 +34,7 @@ pub struct Recovery {
     pub converted_segments: usize,
 }
 
-/// Loads the segments of a log: trusts those that were flushed and scans the others.
+/// Loads the segments of a log. Flushed segments are trusted, and all other segments are checked batch by batch.
 pub(super) struct SegmentLoader<'a> {
     /// The epochs in the checkpoint file, if it is readable.
     pub(super) epochs: Option<&'a EpochCache>,
@@ -93,8 +93,9 @@ pub(super) struct LoadedSegments {
 }
 
 impl SegmentLoader<'_> {
-    /// Loads all `files`, given as base offset and length. After a clean shutdown a log ends at its recovery point. If
-    /// it does not, either the log or the checkpoint is wrong, and the batches are scanned as after a crash.
+    /// Loads the segments in `files`, which maps base offsets to file lengths. After a clean shutdown, the log must end
+    /// at its checkpointed recovery point. Otherwise the log or the checkpoint is wrong, and the batches are scanned as
+    /// after a crash.
     pub(super) fn load(&self, files: &BTreeMap<Offset, u64>) -> Result<LoadedSegments, LogError> {
         if !self.clean_shutdown {
             return self.load_all(files);
@@ -192,20 +193,21 @@ impl SegmentLoader<'_> {
         Ok(())
     }
 
-    /// Returns whether compaction can have left the gap between the newest loaded segment and the one at `base_offset`.
-    /// Our compaction leaves no gaps between segments. Kafka's does, and is recognized by a producer snapshot without
-    /// our trailer (`seal`).
+    /// Returns whether compaction can have left the offset gap between the newest loaded segment and the segment at
+    /// `base_offset`. Only Kafka's compaction leaves gaps between segments. A producer snapshot without Raftsman's
+    /// trailer (`seal`) shows that Kafka wrote this part of the log.
     fn gap_is_from_compaction(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
         if let Some(snapshot) = read_snapshot(self.storage, base_offset)? {
             return Ok(snapshot.seal.is_none());
         }
-        // An unreadable snapshot suggests a power failure, which also lost the end of the segment.
+        // An unreadable snapshot above the recovery point suggests a power failure. Assume that the same failure caused
+        // the gap, by losing the end of the previous segment.
         if base_offset > self.recovery_point && has_snapshot(self.storage, base_offset)? {
             return Ok(false);
         }
         match loaded.segments.last() {
-            // Kafka's cleaner keeps segments that have become empty. In a log that Raftsman wrote, an empty segment
-            // before a gap means that records were lost.
+            // Accept an empty segment before the gap only after a clean shutdown. Kafka's cleaner keeps segments that
+            // have become empty, but in a log that Raftsman wrote, such a segment means that records were lost.
             Some(last) if last.size == 0 => Ok(self.clean_shutdown),
             Some(last) => last.shows_compaction(self.storage),
             None => Ok(false),
@@ -330,8 +332,8 @@ impl SegmentLoader<'_> {
         Ok(whole)
     }
 
-    /// Decides whether recovery may truncate the log at the invalid batch at `offset`, and returns `None` if so.
-    /// Otherwise truncation could lose acknowledged records, and the result is the offset where those records end.
+    /// Decides whether recovery may truncate the log at the invalid batch at `offset`. Returns `None` if truncating is
+    /// safe. If truncating could lose acknowledged records, returns the end offset of those records.
     fn protected_end(
         &self,
         path: &Path,
@@ -410,8 +412,8 @@ impl SegmentLoader<'_> {
         }
     }
 
-    /// Removes segments that overlap the preceding segment, when another segment begins at that segment's end. Normal
-    /// operation never produces such segments.
+    /// Removes the segments in `overlapping`. Each of them overlaps an earlier segment that another segment correctly
+    /// continues. Normal operation never produces such segments.
     fn remove_overlapping(
         &self,
         loaded: &mut LoadedSegments,
@@ -434,13 +436,13 @@ impl SegmentLoader<'_> {
             loaded.recovery.truncated_bytes += length;
             loaded.recovery.removed_segments += 1;
         }
-        // Treat the log as scanned: it can be truncated between two segments even if neither was scanned.
+        // Set `scanned_from` even if no segment was scanned, so that the truncated log is treated as recovered.
         loaded.scanned_from.get_or_insert(loaded.log_end_offset);
         Ok(())
     }
 
-    /// Returns an error for a flushed batch with an impossible leader epoch. If the batch was not
-    /// flushed, reading it reports the corruption.
+    /// Returns an error if a flushed batch has a leader epoch that contradicts `leader-epoch-checkpoint`. For an
+    /// unflushed batch, the problem is only logged here, and reading the batch reports the corruption.
     fn reject_wrong_epoch(&self, loaded: &LoadedSegments) -> Result<(), LogError> {
         let Some(suspect) = loaded.epoch_comparison.corrupt() else { return Ok(()) };
         let offset = suspect.base_offset;
@@ -468,8 +470,8 @@ impl SegmentLoader<'_> {
     }
 }
 
-/// Returns an error for a message from before v2, which has to be converted first. Such a message must
-/// not be treated as corruption or truncated as a torn tail.
+/// Returns `LegacyFormat` if a message in format v0 or v1 is stored at `position`. Such a message must be converted,
+/// and must not be treated as corruption or truncated as a torn tail.
 fn reject_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Result<(), LogError> {
     let file = storage.fs.open(path, OpenMode::Read).context("open", path)?;
     let end = file.length().context("read", path)?;

@@ -9,9 +9,9 @@ use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Promotes this future replica to replace `original`, of which it must be a complete copy, and renames its
-    /// directory to `directory`. It inherits the state that the records do not show: leader epochs without records, and
-    /// producers whose batches are deleted. The next flush makes the change durable.
+    /// Promotes this future replica to replace `original`, and renames its directory to `directory`. This log must be a
+    /// complete copy of `original`. It also takes over the state that cannot be derived from the records: leader epochs
+    /// without records, and producers whose batches are deleted. The next flush makes the change durable.
     ///
     /// # Errors
     /// An I/O error. The original is unchanged and can still be used.
@@ -19,7 +19,7 @@ impl Log {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
         assert_eq!(bounds(self), bounds(original), "only a complete copy takes over");
-        // An earlier replica in this log directory may have left journal entries.
+        // Revoke any journal entries that an earlier replica of this partition left in this log directory.
         self.leave_journal()?;
         self.epochs = original.epochs.clone();
         self.epoch_version += 1;
@@ -35,9 +35,10 @@ impl Log {
         self.names_changed += 1;
         // Make the next flush sync the parent directory, so that the rename is durable.
         self.is_new = true;
-        // Until the rename is synced, a crash brings the original back.
+        // Count only what `original` has synced as flushed. Until the rename is durable, a crash would make `original`
+        // the current replica again.
         self.flushed_offset = self.flushed_offset.min(original.synced_offset);
-        // Flushes and compactions of the original must not be mistaken for those of this log.
+        // Increment both counters, so that this log rejects flushes and compactions that were started on `original`.
         self.generation = self.generation.max(original.generation) + 1;
         self.compactions = self.compactions.max(original.compactions) + 1;
         self.compacted_upto = original.compacted_upto.min(self.checkpointed_recovery_point);

@@ -47,8 +47,8 @@ impl Log {
         (offset < self.log_end_offset).then(|| self.segments[index].base_offset)
     }
 
-    /// Starts the repair of the segment with this base offset. Flushes the log, after rolling the segment if it is the
-    /// active one. Returns `None` if there is no such segment with records.
+    /// Starts the repair of the segment with this base offset. Rolls the segment if it is the active one, and then
+    /// flushes the log. Returns `None` if there is no such segment with records.
     ///
     /// # Errors
     /// An I/O error. The log goes offline, unless the error is transient.
@@ -116,7 +116,7 @@ impl Log {
     /// changed since the repair began.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then the log keeps the old segment.
+    /// An I/O error. After a transient error, the log keeps the old segment. Any other error takes the log offline.
     pub fn swap_repaired(&mut self, repair: &SegmentRepair, mut repaired: RepairedSegment) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(index) = self.index_of(repair) else { return Ok(false) };
@@ -128,7 +128,8 @@ impl Log {
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
         if !repair.restores_original() {
-            // The fetched batches may have records that this log had compacted away.
+            // Compact the segment again, because the fetched batches may have records that this log had already
+            // removed.
             self.compacted_upto = self.compacted_upto.min(repair.base_offset());
         }
         Ok(true)
@@ -177,8 +178,8 @@ impl Log {
         let batches = bytes::Bytes::from(read.chunks.concat());
         let offsets = match first_base(&batches) {
             Some(base_offset) => base_offset.min(from)..read.next_offset,
-            // No batch was read. Report the offsets up to the next batch's base offset as a gap, because only those are
-            // known to have no records.
+            // No batch was read. Report an empty range that ends at the next batch's base offset, because only the
+            // offsets before that batch are known to have no records.
             None => {
                 let next = self.read(from, 1, self.log_end_offset, true)?;
                 from..next.chunks.first().and_then(|chunk| first_base(chunk)).unwrap_or(from).min(upto)
@@ -200,7 +201,8 @@ impl Log {
         for segment in &self.segments[first..] {
             let from = segment.path(&self.storage);
             let to = directory.join(from.file_name().unwrap_or_default());
-            // Copy the segment that contains `offset`. It is truncated in place, which would also truncate a hard link.
+            // Copy the segment that contains `offset` instead of linking it. The truncation shortens that file in
+            // place, which would also shorten a hard link.
             if segment.base_offset <= offset || fs.hard_link(&from, &to).is_err() {
                 let start = segment.floor_position(&self.storage, offset.max(segment.base_offset))?;
                 let file = fs.open(&to, OpenMode::Truncate).context("create", &to)?;

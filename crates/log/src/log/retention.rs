@@ -6,8 +6,8 @@ use crate::compaction::CleanedFiles;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
-/// The maximum number of segments that retention deletes, or compaction replaces, in one step. This bounds how long the
-/// log's lock blocks reads and appends, because each segment takes several system calls.
+/// The maximum number of segments that retention deletes, or compaction replaces, in one step. Each segment takes
+/// several system calls, so this limits how long a step holds the log's lock and blocks reads and appends.
 pub const SEGMENTS_PER_STEP: usize = 32;
 
 /// The segments that retention removed.
@@ -19,7 +19,7 @@ pub struct DeletedSegments {
     pub expired: usize,
 }
 
-/// The end offset, size and age of the part of a segment at or after the offset passed to [`Log::spans_from`].
+/// Describes a segment for [`Log::spans_from`]. Records before the requested offset do not count toward the size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentSpan {
     pub end: Offset,
@@ -58,14 +58,14 @@ impl Log {
         Ok(spans)
     }
 
-    /// Removes the oldest segments that exceed `retention.ms` or `retention.bytes`, but none that
-    /// reaches beyond `upto`, the high watermark. If even the active segment is due, it is
-    /// rolled and removed. The caller checkpoints the new log start offset, and calls again after
-    /// [`SEGMENTS_PER_STEP`] segments, because more may be due.
+    /// Removes the oldest segments that exceed `retention.ms` or `retention.bytes`, except for segments that end after
+    /// `upto`, the high watermark. If the active segment is also due for removal, it is rolled first. The caller
+    /// checkpoints the new log start offset. One call removes at most [`SEGMENTS_PER_STEP`] segments, so call again if
+    /// that many were removed.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then the log start offset has moved, and the
-    /// next call removes the remaining files.
+    /// An I/O error. After a transient error, the log start offset has moved and the next call removes the remaining
+    /// files. Any other error takes the log offline.
     pub fn delete_old_segments(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, LogError> {
         self.check_online()?;
         let deleted = self.delete_due(upto, now);
@@ -76,8 +76,8 @@ impl Log {
     /// copied to object storage before retention can remove it. Returns whether a segment was rolled.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then the active segment stays, and retention
-    /// still works.
+    /// An I/O error. After a transient error, no segment was rolled, and retention can still delete older segments. Any
+    /// other error takes the log offline.
     pub fn roll_if_due(&mut self, now: WallTime) -> Result<bool, LogError> {
         self.check_online()?;
         let config = std::sync::Arc::clone(&self.config);
@@ -124,7 +124,7 @@ impl Log {
         Ok(deleted)
     }
 
-    /// Returns the number of oldest segments to remove, and how many of them are too old.
+    /// Returns how many of the oldest segments retention should remove, and how many of those exceed `retention.ms`.
     fn count_due(&self, upto: Offset, now: WallTime) -> Result<(usize, usize), StorageError> {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
@@ -155,7 +155,8 @@ impl Log {
             return Ok(false);
         }
         let mut newest = segment.newest(&self.storage)?;
-        // A timestamp in the future must not keep a tiered segment on the local disk (KAFKA-20609).
+        // Use the file's modification time if the records' timestamp is in the future. Otherwise a tiered segment would
+        // stay on the local disk until then (KAFKA-20609).
         if self.config.is_tiered && newest > now.0 {
             newest = segment.modified(&self.storage)?;
         }

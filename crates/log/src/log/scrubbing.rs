@@ -18,8 +18,8 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::ScrubbedFiles;
 
 const BLOCK_BYTES: usize = 64 << 10;
-/// A batch above this size is read only after checking that another batch follows it, so that a corrupt length cannot
-/// exhaust memory.
+/// A batch above this size is read only if a valid batch header, or the end of the file, follows it. This keeps a
+/// corrupt length field from exhausting memory.
 const TRUSTED_BATCH_BYTES: usize = 16 << 20;
 
 /// A corruption check of one segment, which runs without the log's lock. Discard its result if the log was truncated or

@@ -11,11 +11,11 @@ use crate::error::{AppendError, ReadError};
 
 impl Log {
     /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch. A
-    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. A batch that
-    /// reuses sequence numbers then counts as a duplicate only if its records match the stored ones.
+    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. In that case,
+    /// a batch that reuses sequence numbers counts as a duplicate only if its records match the stored batch.
     ///
     /// # Errors
-    /// An I/O error, or `OutOfOrderSequence` for new records with a used sequence other than 0.
+    /// An I/O error, or `OutOfOrderSequence` if a batch has new records but reuses a sequence number other than 0.
     pub fn allow_sequence_restart(
         &mut self,
         batch: &[u8],
@@ -31,8 +31,8 @@ impl Log {
         if entry.last_data_offset().is_none_or(|last| self.epoch_of(last) == Some(epoch)) || !is_undeleted() {
             return Ok(());
         }
-        // The fallback if the earlier batch cannot be read: a restart begins at sequence 0 with newer
-        // timestamps, and anything else is a retry.
+        // If the stored batch cannot be read for comparison, guess: a batch at sequence 0 with newer timestamps is a
+        // restart, and any other batch is a retry.
         let is_likely_retry = got != 0 || header.max_timestamp <= entry.last_timestamp;
         match entry.duplicate_of(&header) {
             Some(earlier)
@@ -57,9 +57,9 @@ impl Log {
         {
             return Ok(None);
         }
-        // Compare timestamps only at sequence 0, where the producer may have restarted its sequence: appending a
-        // duplicate is better than dropping a new batch. At other sequences, ignore timestamps, because some clients
-        // change them in a retry.
+        // At sequence 0, a different timestamp means a new batch. The producer may have restarted its sequence, and
+        // appending a duplicate is better than dropping new records. At other sequences, ignore timestamps, because
+        // some clients change them in a retry.
         let ignores_time = header.base_sequence != 0;
         if !ignores_time && !earlier.is_log_append_time() && earlier.base_timestamp != header.base_timestamp {
             return Ok(Some(false));

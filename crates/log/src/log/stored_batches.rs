@@ -25,8 +25,8 @@ pub(super) struct StoredBatches<'a> {
 }
 
 impl StoredBatches<'_> {
-    /// Checks a block that was read at `position` and begins with a batch. Returns the size of the valid batches and,
-    /// if a corrupt batch follows them, its error.
+    /// Checks a block of bytes that was read at `position` and begins with a batch. Returns the total size of the
+    /// leading valid batches, and an error if a corrupt batch follows them.
     pub(super) fn check(&mut self, block: &Bytes, position: u64) -> Result<(usize, Option<ReadError>), StorageError> {
         let mut good = 0;
         while block.len() - good >= BATCH_HEADER_BYTES {
@@ -74,7 +74,8 @@ impl StoredBatches<'_> {
         Ok(())
     }
 
-    /// Returns the base offset of the next batch, or of the next segment.
+    /// Returns the base offset of the batch at the file position `position`, or the segment's end offset if the file
+    /// ends there. `in_block` is the same position relative to `block`.
     fn next_base(&self, block: &Bytes, in_block: usize, position: u64) -> Result<Offset, StorageError> {
         if position >= self.size {
             return Ok(self.end);

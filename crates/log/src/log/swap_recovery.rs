@@ -25,7 +25,8 @@ fn is_unfinished(entry: &DirectoryEntry) -> bool {
 /// Call this before reading any other file. Returns the new listing.
 ///
 /// # Errors
-/// `CorruptBelowRecoveryPoint` for an incomplete segment whose originals are gone, or an I/O error.
+/// `CorruptBelowRecoveryPoint` if a `.swap` segment is incomplete and the segments that it replaces are gone, or an I/O
+/// error.
 pub(super) fn finish_swaps(
     storage: &LogStorage,
     entries: Vec<DirectoryEntry>,
@@ -40,7 +41,8 @@ pub(super) fn finish_swaps(
     for entry in &entries {
         logs.extend(base_offset_of(&entry.name, ".log").map(|base| (base, entry.length)));
     }
-    // Kafka renames several segments together, the newest first. The swap is valid only once all have been renamed.
+    // Kafka renames several `.cleaned` segments to `.swap` in one compaction, the newest first. A `.swap` file above a
+    // remaining `.cleaned` file is therefore from an interrupted series of renames, and is discarded.
     let first_unfinished = bases(".log.cleaned").into_iter().min().unwrap_or(Offset::MAX);
     let announced = bases(".log.swap");
     for base_offset in announced.iter().copied().filter(|base| *base < first_unfinished) {
@@ -51,7 +53,8 @@ pub(super) fn finish_swaps(
         };
         let end = match ended {
             Ok(end) => end,
-            // The incomplete segment has not replaced the originals yet.
+            // Discard the incomplete `.swap` segment. No flushed data is lost, because the original segment still
+            // exists or was above the recovery point.
             Err(problem) if logs.contains_key(&base_offset) || base_offset >= recovery_point => {
                 tracing::warn!(log = %storage.directory.display(), base_offset, %problem.reason, "removing an incomplete compacted segment");
                 continue;
@@ -112,7 +115,7 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
             end = header.next_offset();
             Ok(ControlFlow::Continue(()))
         })?;
-        // Messages from before v2 are converted after the swap.
+        // Skip over legacy (v0 and v1) messages. They are valid here, and are converted after the swap.
         let Some(message) = scanner.legacy_message()? else { break walked };
         end = message.offset.saturating_add(1);
         scanner.advance(message.size_in_bytes);

@@ -102,8 +102,8 @@ impl Log {
         }
     }
 
-    /// Returns an upper bound of the timestamps, in milliseconds since 1970. The record that had this timestamp may
-    /// have been deleted. Returns `None` if no record has a timestamp.
+    /// Returns an upper bound on the log's timestamps, in milliseconds since 1970. It is only a bound, because the
+    /// record with this timestamp may have been deleted. Returns `None` if no record has a timestamp.
     pub fn largest_timestamp(&self) -> Option<i64> {
         let largest = self.segments.iter().filter(|segment| segment.size > 0).map(|s| s.max_timestamp).max();
         largest.filter(|timestamp| *timestamp >= 0)
@@ -247,9 +247,11 @@ pub struct TimestampLookup {
 }
 
 impl TimestampLookup {
-    /// Returns the first record with a large enough timestamp: offset, timestamp and leader epoch. Returns `None` if
-    /// all such records were deleted; a later segment may still have one. Reads and decompresses batches and waits for
-    /// the disk. The log may change meanwhile; [`Log::is_still_valid`] tells whether the result is still valid.
+    /// Returns the offset, timestamp and leader epoch of the first record at or after the requested timestamp. Returns
+    /// `None` if all such records in this segment were deleted; a later segment may still have one.
+    ///
+    /// This call blocks on the disk and decompresses batches. The log may change meanwhile, so check the result with
+    /// [`Log::is_still_valid`].
     ///
     /// # Errors
     /// Corrupt data or an I/O error.
@@ -267,7 +269,7 @@ impl TimestampLookup {
         })
     }
 
-    /// Passes each batch to `visit` until it returns a record.
+    /// Passes each batch to `visit`, and stops as soon as `visit` returns a record.
     fn scan(
         &self,
         visit: &mut dyn FnMut(&RecordBatch) -> Result<Option<FoundRecord>, BatchError>,
@@ -284,7 +286,8 @@ impl TimestampLookup {
             };
             let position = scanner.position();
             let corrupt = |source| ReadError::Corrupt { path: path.clone(), position, source };
-            // Check skipped batches, too: a corrupt timestamp would lead to a wrong result.
+            // Check the CRC of every batch, even one that `visit` will skip, because a corrupt timestamp could cause a
+            // wrong skip.
             let batch = RecordBatch::parse(scanner.batch(&header)?).map_err(corrupt)?;
             batch.check_crc().map_err(corrupt)?;
             if let Some(found) = visit(&batch).map_err(corrupt)? {

@@ -1,4 +1,4 @@
-//! The producers and transactions of a log: restored from snapshots and batches when the log is
+//! A log's producer and transaction state. The state is restored from producer snapshots and batches when the log is
 //! opened or truncated.
 
 use bytes::Bytes;
@@ -101,14 +101,15 @@ impl Log {
         self.producers.get(producer_id).map(|entry| entry.transaction_start).filter(|start| *start >= 0)
     }
 
-    /// Returns whether the log has no batch of the producer in this epoch or a later one.
+    /// Returns whether the log has no batch from `header`'s producer with `header`'s producer epoch or a later one.
     pub fn is_first_of_epoch(&self, header: &BatchHeader) -> bool {
         self.producers.is_first_of_epoch(header)
     }
 
-    /// Returns whether the producer's transaction may have ended at or after `offset`, so that appending a late batch
-    /// could start a hanging transaction. With `bumps_epoch` (`transaction.version` 2) this is false for a known
-    /// producer, because the marker bumps the producer epoch and so fences late batches.
+    /// Returns whether a marker at or after `offset` may have ended the producer's transaction. If so, appending a
+    /// delayed batch of that transaction could start a hanging transaction. With `bumps_epoch` (`transaction.version`
+    /// 2), the result is false for a known producer, because the marker bumps the producer epoch and so fences delayed
+    /// batches.
     pub fn may_have_ended(&self, producer_id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         self.producers.may_have_ended(producer_id, offset, bumps_epoch)
     }
@@ -124,9 +125,9 @@ impl Log {
         self.producers.unreplicated.high_watermark()
     }
 
-    /// Restores the producers from the newest snapshot at or below the log's end and the batches
-    /// after it, and removes obsolete snapshots. If the aborted transactions of a segment have to
-    /// be rebuilt, starts with a snapshot from before that segment.
+    /// Restores the producer state by loading the newest snapshot at or below the log end offset and replaying the
+    /// later batches. If a segment's transaction index has to be rebuilt, the replay starts from a snapshot before that
+    /// segment. Also removes obsolete snapshots.
     ///
     /// `snapshots` has the offsets of the existing snapshots in ascending order.
     pub(super) fn restore_producers(&mut self, snapshots: Vec<Offset>) -> Result<(), StorageError> {
@@ -143,7 +144,7 @@ impl Log {
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
         self.producers.enforce_limit(self.config.max_producer_ids);
-        // New snapshots may have been written at the ends of sealed segments.
+        // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.
         let snapshots = match snapshots.is_empty() && self.segments.len() == 1 {
             true => snapshots,
             false => list_snapshots(&self.storage)?,
@@ -175,8 +176,8 @@ impl Log {
 
     /// Installs the producer state that the leader sent (see [`producers_below`](Log::producers_below)), so that this
     /// replica can detect duplicates of batches that it never received. The log must be empty and start at the
-    /// snapshot's offset. An invalid snapshot is ignored. The state is durable on return, except after a transient
-    /// error: then the next flush retries the write.
+    /// snapshot's offset. An invalid snapshot is ignored. The state is durable on return, unless the write hit a
+    /// transient error, in which case the next flush retries the write.
     ///
     /// # Errors
     /// An I/O error. The log goes offline.
@@ -197,8 +198,8 @@ impl Log {
         Ok(self.snapshot_producers()?)
     }
 
-    /// Writes a snapshot at the start of an empty log, which has no batches to restore its
-    /// producers from.
+    /// Writes a producer snapshot at the start offset of an empty log. Without it, a restart would lose the producer
+    /// state, because the log has no batches to replay.
     pub(super) fn snapshot_producers(&mut self) -> Result<(), StorageError> {
         if self.producers.len() == 0 {
             return Ok(());
@@ -215,8 +216,9 @@ impl Log {
         }
     }
 
-    /// Retries writing a producer snapshot after a transient error. This runs at the start of a flush, which syncs the
-    /// file. Another error fails the flush: without the snapshot, a restarted log would accept duplicates.
+    /// Retries writing a producer snapshot whose first write hit a transient error. This runs at the start of a flush,
+    /// which then syncs the file. If the retry fails too, the flush fails, because a log that restarted without the
+    /// snapshot would accept duplicates.
     pub(super) fn write_deferred_snapshot(&mut self) -> Result<(), StorageError> {
         let Some((offset, snapshot)) = &self.deferred_snapshot else { return Ok(()) };
         let path = snapshot_path(&self.storage, *offset);
@@ -228,8 +230,8 @@ impl Log {
     }
 
     /// Marks a segment's transaction index for rebuilding if it does not match the checksum in the producer snapshot at
-    /// the segment's end. If a segment was rolled right after a flush, a power failure may have lost both its index and
-    /// that snapshot.
+    /// the segment's end. The index is also rebuilt if the segment ends at the recovery point and that snapshot is
+    /// missing, because a power failure right after the roll may have lost both files.
     fn check_transaction_indexes(&mut self) -> Result<(), StorageError> {
         let count = self.segments.len();
         for i in 0..count {
@@ -257,7 +259,7 @@ impl Log {
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
-            // Clear `is_without_producers`: recovery set the flag, and the next append may add a producer.
+            // Use `is_without_producers` only once. Recovery sets the flag, and a later append could make it wrong.
             let is_without_producers = std::mem::take(&mut self.segments[i].is_without_producers);
             if self.segments[i].size == 0 || bases.get(i + 1).is_some_and(|next| *next <= from) {
                 continue;
@@ -283,7 +285,8 @@ impl Log {
     /// compaction has removed the marker too, and the transaction is closed.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
-            // A transaction's first batch may be missing because of corruption rather than compaction.
+            // Skip the correction if the log has corrupt segments. A transaction's first batch may then be missing
+            // because of corruption rather than compaction.
             return Ok(());
         }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
@@ -313,7 +316,8 @@ impl Log {
         Ok(None)
     }
 
-    /// Writes the rebuilt aborted transactions of a sealed segment, and the snapshot at its end.
+    /// Writes the rebuilt transaction index of the sealed segment `i`, and the producer snapshot at its end offset
+    /// `end`.
     pub(super) fn seal_found_transactions(&mut self, i: usize, end: Offset) -> Result<(), StorageError> {
         let segment = &mut self.segments[i];
         let base_offset = segment.base_offset;
@@ -321,8 +325,8 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        // Write no snapshot after a compaction gap. Recovery treats a gap before one of our own snapshots as a lost
-        // segment.
+        // Write no snapshot if a compaction gap follows the segment. Recovery would take a gap before a Raftsman
+        // snapshot for a lost segment.
         if !segment.is_before_gap {
             let seal = segment.transactions.seal(&self.storage, base_offset)?;
             write_snapshot(&self.storage, end, &self.producers, seal)?;
@@ -346,8 +350,8 @@ impl Log {
         Ok(())
     }
 
-    /// Applies the batches of one segment to the producer state. Returns the aborted transactions
-    /// that end there.
+    /// Applies the batches of segment `i` from offset `from` on to the producer state. Returns the transactions whose
+    /// abort markers are among those batches.
     pub(super) fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);

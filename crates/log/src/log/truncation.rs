@@ -7,14 +7,16 @@ use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
 impl Log {
-    /// Truncates the log so that nothing at or after `offset` is left, and removes epochs that start there. A batch
-    /// that contains `offset` is removed as a whole. Returns the new log end offset. The removal of records is durable
-    /// on return. If no record was removed, or writing the epoch file hit a transient error, the next append updates
-    /// the epoch file. If the broker restarts before that append, the epochs must be truncated again.
+    /// Truncates the log so that no record or leader epoch at or after `offset` is left. A batch that contains `offset`
+    /// is removed as a whole. Returns the new log end offset.
+    ///
+    /// The removal of records is durable on return, but the removal of epochs may not be. If no record was removed, or
+    /// writing `leader-epoch-checkpoint` hit a transient error, only the next append updates that file. If the broker
+    /// restarts before that append, the epochs must be truncated again.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline, unless the error is transient: then it is unchanged, and the call can be
-    /// repeated.
+    /// An I/O error. After a transient error, the log is unchanged and the call can be repeated. Any other error takes
+    /// the log offline.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, LogError> {
         self.check_online()?;
         self.storage.reserve_files()?;
@@ -34,10 +36,11 @@ impl Log {
             self.take_offline_on_error(producers)?;
             cut_at = self.log_end_offset;
         }
-        // The truncation may have removed a batch that begins below `offset`.
+        // Truncate the epochs at the new log end offset if that is lower, because the removed batch may have begun
+        // below `offset`.
         self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
-        // The epochs are written only if records were removed. After a leader's restart all its
-        // partitions get here one after another, and most of them lose no record.
+        // Write the epoch file only if records were removed. After a leader restarts, this method is called for all of
+        // its partitions in turn, and most of them lose no records, so a write for each would be wasted.
         if removes_records {
             self.epoch_version += u64::from(std::mem::take(&mut self.empty_epoch_changed));
             self.write_epochs_or_later()?;
@@ -59,7 +62,8 @@ impl Log {
         self.write_epochs_or_later()?;
         if self.is_new {
             match self.flush(self.last_flush) {
-                // Only the epochs are missing, and the flush of the first records will write them.
+                // Ignore a transient error. Only the leader epochs are not durable yet, and the flush of the first
+                // appended records writes them.
                 Err(error) if error.is_transient() => {}
                 flushed => {
                     flushed?;
@@ -69,9 +73,9 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the epoch file after a truncation, and ignores a transient error. Stale epochs in the file do no harm:
-    /// the next append writes the file first, and epochs that a power cut brings back are compared with the leader's
-    /// and truncated again.
+    /// Writes the epoch file after a truncation, and ignores a transient error. Stale epochs in the file do no harm,
+    /// because the next append rewrites the file first. If a power failure comes before that, the replica compares its
+    /// epochs with the leader's after the restart, and truncates the stale epochs again.
     fn write_epochs_or_later(&mut self) -> Result<(), StorageError> {
         match self.write_epochs() {
             Err(error) if error.is_transient() => {
@@ -82,9 +86,9 @@ impl Log {
         }
     }
 
-    /// Sets the log start offset from `log-start-offset-checkpoint` right after the log was opened. Ignores the
-    /// checkpoint if the log has since been created, or truncated below that offset. The checkpoint may then describe
-    /// an earlier partition of the same name, or records that were replaced.
+    /// Sets the log start offset from `log-start-offset-checkpoint` right after the log was opened. The checkpoint is
+    /// ignored if it predates the log's creation, because it may describe an earlier partition of the same name. It is
+    /// also ignored if it predates a truncation below `checkpointed`, because the records there were replaced.
     ///
     /// # Errors
     /// As for [`Log::advance_log_start_offset`].
@@ -95,12 +99,13 @@ impl Log {
         }
     }
 
-    /// Advances the log start offset to `offset` (DeleteRecords, or the leader's start for a follower) and
-    /// removes the segments below it. The log start offset never decreases. If there are many segments, or the
-    /// disk is full, some stay for [`Log::delete_segments_below_start`]. The caller checkpoints the new offset.
+    /// Advances the log start offset to `offset` and removes the segments below it. This serves DeleteRecords, and
+    /// followers that adopt the leader's log start offset. The log start offset never decreases. If there are many
+    /// segments, or the disk is full, some segments are left for [`Log::delete_segments_below_start`]. The caller
+    /// checkpoints the new offset.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` after the log's end, or an I/O error.
+    /// `OffsetOutOfRange` if `offset` is above the log end offset, or an I/O error.
     pub fn advance_log_start_offset(&mut self, offset: Offset, now: WallTime) -> Result<(), LogError> {
         self.check_online()?;
         let (start, end) = (self.log_start_offset, self.log_end_offset);
@@ -164,8 +169,8 @@ impl Log {
             newest
                 .remove_files(&self.storage)
                 .map_err(|error| if removed_any { error.into_permanent() } else { error })?;
-            // An error here is permanent: the file is gone, so records appended to it would be
-            // lost.
+            // Treat an error here as permanent. The segment is still in `self.segments` but its file is gone, so
+            // records appended to it would be lost.
             self.storage.sync_directory().map_err(StorageError::into_permanent)?;
             removed_any = true;
             self.segments.pop();
@@ -198,13 +203,13 @@ impl Log {
     }
 
     /// Durably writes `recovery-point-cap`, which caps this log's checkpointed offsets. An existing cap is never
-    /// raised, because the checkpoint files still describe the records that were removed first.
+    /// raised, because the checkpoint files have not been updated since the earlier truncation that set it.
     fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
         let recovery_point = self.caps.map_or(recovery_point, |earlier| earlier.recovery_point.min(recovery_point));
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));
         let caps = Caps { recovery_point, log_start };
         write_caps_unsynced(&self.storage, caps)?;
-        // The file exists and has to be removed later, even if the sync below fails.
+        // Record the caps before the sync. Even if the sync fails, the file exists and must be removed later.
         self.caps = Some(caps);
         self.storage.sync_directory()
     }
@@ -220,7 +225,8 @@ impl Log {
     fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         if start_offset < self.log_start_offset {
-            // Lower the cap, or the old checkpointed log start offset would hide records of the new log.
+            // Lower the log start limit in `recovery-point-cap`. Otherwise a restart would restore the old, higher log
+            // start offset from the checkpoint and hide records of the new log.
             storage.sync_directory()?;
             self.cap_checkpoints(0, start_offset)?;
         }

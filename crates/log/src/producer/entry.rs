@@ -37,8 +37,8 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: i64,
     /// When the log received the last batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
-    /// The producer's position in the eviction order: the offset of its last data batch, or of its last marker if this
-    /// epoch has no data. An offset is used because, unlike a time, it is the same on every replica.
+    /// The offset by which producers are ordered for eviction: that of the producer's last data batch, or of its last
+    /// marker if the current epoch has no data. Unlike a time, an offset is the same on every replica.
     pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.
     pub(crate) transaction_start: Offset,
@@ -90,7 +90,8 @@ impl ProducerEntry {
     pub(crate) fn append(&mut self, header: &BatchHeader, seen_at: i64) {
         self.adopt_epoch(header.producer_epoch);
         if header.base_sequence == 0 && self.last_sequence() != i32::MAX {
-            // The leader has accepted a restart of the sequence.
+            // The producer has restarted at sequence 0, and the leader has accepted that. Forget the batches from
+            // before the restart.
             self.batches.clear();
         }
         if header.base_sequence != NO_SEQUENCE {

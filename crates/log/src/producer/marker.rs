@@ -13,8 +13,8 @@ pub struct TransactionMarker {
     pub committed: bool,
     /// The leader epoch of the coordinator's partition of `__transaction_state`.
     pub coordinator_epoch: i32,
-    /// Whether the producer's epoch rises with every transaction (`transaction.version` 2), so that
-    /// the marker has a higher one than the records (KIP-1228).
+    /// Whether the coordinator bumps the producer epoch at the end of every transaction (`transaction.version` 2). If
+    /// so, the marker's epoch is higher than that of the transaction's records (KIP-1228).
     pub bumps_epoch: bool,
 }
 
@@ -26,9 +26,9 @@ impl TransactionMarker {
 }
 
 impl ProducerState {
-    /// Checks Kafka's rules for markers. A marker of a producer without an open transaction is valid: the coordinator
-    /// sends a marker to every partition that was added to the transaction, even one without records, and repeats
-    /// markers whose response was lost.
+    /// Checks a marker's producer epoch and coordinator epoch, as Kafka does. A marker is valid even if its producer
+    /// has no open transaction here. The coordinator sends markers to partitions that were added to the transaction but
+    /// got no records, and resends a marker whose response was lost.
     pub(crate) fn check_marker(&self, marker: &TransactionMarker) -> Result<(), AppendError> {
         let TransactionMarker { producer_id, producer_epoch, coordinator_epoch, bumps_epoch, .. } = *marker;
         let Some(entry) = self.get(producer_id) else { return Ok(()) };

@@ -1,5 +1,5 @@
-//! The state of idempotent and transactional producers (KIP-98): the last five batches of each, to
-//! tell a duplicate from a gap, and the start of its open transaction.
+//! The state of idempotent and transactional producers (KIP-98). For each producer, it holds the last five batches, to
+//! detect duplicate and out-of-order sequence numbers, and the first offset of the open transaction.
 
 mod active;
 mod entry;

@@ -1,10 +1,12 @@
-//! Kafka's producer snapshot, version 1: the version, a CRC-32C of the rest, and an array of
-//! producers with the last batch of each.
+//! Kafka's producer snapshot format, version 1. A file holds the version, a CRC-32C of the remaining bytes, and an
+//! array of entries. Kafka writes one entry per producer, which describes the producer's last batch.
 //!
-//! Our snapshots have one entry for each remembered batch of a producer, oldest first: after a leader has restarted, a
-//! client may repeat all five requests in flight. Kafka uses the last entry of each id, so it reads these files
-//! correctly. The producers are ordered by their last activity, because a producer without a batch has no offset from
-//! which to restore its place in the eviction order.
+//! Raftsman writes one entry for each of a producer's last five batches, oldest first, because a client may retry all
+//! five in-flight requests after a leader restart. Kafka still reads these files correctly, because it uses the last
+//! entry of each producer id.
+//!
+//! The producers are stored in eviction order, least recently active first. This preserves the rank of a producer
+//! without batches, whose entry has no offset to sort by.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
@@ -16,10 +18,11 @@ use super::unreplicated::UnreplicatedTransactions;
 const VERSION: i16 = 1;
 const HEADER_BYTES: usize = 10;
 const ENTRY_BYTES: usize = 46;
-/// The size of the fixed part of the trailer that Raftsman adds after the producers. The CRC covers the trailer, and
-/// Kafka ignores it. It holds the snapshot's offset, to detect a renamed file, and the length and CRC of the preceding
-/// segment's transaction index, which has no checksum itself. After the fixed part come the first offset and marker
-/// offset of each transaction that ended at or above the high watermark.
+/// The size of the fixed part of the trailer that Raftsman adds after the producer entries. The snapshot's CRC covers
+/// the trailer, and Kafka ignores the trailer.
+///
+/// The fixed part holds the snapshot's offset, to detect a renamed file, and a [`TransactionSeal`]. It is followed by
+/// the first offset and marker offset of each transaction that ended at or above the high watermark.
 const TRAILER_BYTES: usize = 16;
 const TRANSACTION_BYTES: usize = 16;
 
@@ -83,7 +86,8 @@ pub(crate) fn encode_snapshot(state: &ProducerState, offset: Offset, seal: Trans
     bytes
 }
 
-/// Returns the snapshot as Kafka would have written it. Returns `None` if it has no trailer or is invalid.
+/// Removes Raftsman's trailer from an encoded snapshot and updates its CRC. Returns `None` if the snapshot has no
+/// trailer or is invalid.
 pub(crate) fn without_trailer(bytes: &[u8]) -> Option<Vec<u8>> {
     let (_, trailer) = parts(bytes).ok().filter(|(_, trailer)| !trailer.is_empty())?;
     let mut bytes = bytes[..bytes.len() - trailer.len()].to_vec();
@@ -185,8 +189,8 @@ impl SnapshotEntry {
     }
 }
 
-/// Converts an entry. Returns `None` if its batch or transaction is not below `upto`, because the file then belongs to
-/// another log.
+/// Converts a stored entry into producer state. Returns `None` if the entry's batch or transaction is not below the
+/// snapshot's offset `upto`, which means that the file belongs to another log.
 fn decode_entry(raw: &SnapshotEntry, upto: Offset) -> Option<(ProducerId, ProducerEntry)> {
     let SnapshotEntry { last_sequence, last_offset, offset_delta, .. } = *raw;
     let batch = AppendedBatch { last_sequence, last_offset, offset_delta };

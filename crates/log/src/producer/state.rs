@@ -29,8 +29,8 @@ pub(crate) struct CompletedTransaction {
     pub(crate) is_aborted: bool,
 }
 
-/// The remembered batches of a producer. Compaction keeps their headers, so that a replica which
-/// copies the compacted log recognizes repeated batches, too.
+/// A producer's most recent batches (up to five). Compaction keeps their headers, so that a replica that copies the
+/// compacted log can still detect duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LastBatches {
     /// The last offset of each data batch. Empty if the log has only a transaction marker of the producer.
@@ -78,7 +78,7 @@ impl ProducerState {
         ProducerState::of(producers)
     }
 
-    /// All producers, the longest idle first.
+    /// Returns all producers, the least recently active first.
     pub(crate) fn entries(&self) -> Vec<(ProducerId, &ProducerEntry)> {
         let mut entries: Vec<_> = self.producers.iter().map(|(id, entry)| (*id, entry)).collect();
         entries.sort_unstable_by_key(|(id, entry)| (entry.recency(), *id));
@@ -89,7 +89,8 @@ impl ProducerState {
     pub(crate) fn below(&self, offset: Offset, limit: usize) -> ProducerState {
         let earlier = |(id, entry): (ProducerId, &ProducerEntry)| {
             let batches: Vec<_> = entry.batches.iter().filter(|batch| batch.last_offset < offset).copied().collect();
-            // Keep a producer whose epoch a marker has bumped: its entry has no batches, but still fences older epochs.
+            // Also include a producer that has no batches because a marker bumped its epoch. Its entry is needed to
+            // fence older epochs.
             let is_fenced =
                 entry.batches.is_empty() && entry.transaction_start < 0 && (0..offset).contains(&entry.last_marker);
             let is_earlier = is_fenced || !batches.is_empty();
@@ -114,13 +115,13 @@ impl ProducerState {
         *self = ProducerState::default();
     }
 
-    /// Whether batches of the producer's current epoch are remembered.
+    /// Returns whether the state has any batch from `header`'s producer with `header`'s producer epoch.
     pub(crate) fn knows_sequences_of(&self, header: &BatchHeader) -> bool {
         let entry = self.producers.get(&header.producer_id);
         entry.is_some_and(|entry| entry.epoch == header.producer_epoch && !entry.batches.is_empty())
     }
 
-    /// Whether there is no batch of the producer in this epoch or a later one.
+    /// Returns whether the state has no batch from `header`'s producer with `header`'s producer epoch or a later one.
     pub(crate) fn is_first_of_epoch(&self, header: &BatchHeader) -> bool {
         self.producers.get(&header.producer_id).is_none_or(|entry| match entry.epoch.cmp(&header.producer_epoch) {
             Ordering::Less => true,
@@ -129,7 +130,8 @@ impl ProducerState {
         })
     }
 
-    /// Checks a client's batch by Kafka's rules. Looks for a duplicate first.
+    /// Checks a batch's producer epoch and sequence number, as Kafka does. A retry of a recent batch is reported as a
+    /// duplicate instead of an out-of-order sequence.
     pub(crate) fn check(&self, header: &BatchHeader) -> Result<SequenceCheck, AppendError> {
         if !header.has_producer_id() {
             return Ok(SequenceCheck::Next);
@@ -183,8 +185,8 @@ impl ProducerState {
         }
         let entry =
             self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::new(header.producer_epoch));
-        // A follower can receive an older epoch only from a log written before the producer was fenced.
-        // Such a batch does not change the producer state.
+        // Ignore a batch with an older producer epoch. Only a follower can receive such a batch, from a log that was
+        // written before the producer was fenced.
         if header.producer_epoch < entry.epoch {
             return None;
         }
@@ -197,7 +199,8 @@ impl ProducerState {
             return None;
         }
         let (is_aborted, coordinator_epoch) = match control {
-            // Compaction has emptied the marker, because nothing is left of the transaction.
+            // Compaction has removed the marker's record, because the transaction has no data left. Treat the marker as
+            // a commit, since there is nothing to abort.
             None => (false, -1),
             Some(ControlRecord { control_type: ControlRecordType::Abort, coordinator_epoch, .. }) => {
                 (true, *coordinator_epoch)
@@ -239,15 +242,15 @@ impl ProducerState {
     /// Whether a marker at or after `offset` may have ended the producer's transaction. See `Log::may_have_ended`.
     pub(crate) fn may_have_ended(&self, id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         match self.producers.get(&id) {
-            // The marker has raised the epoch, so a late batch is rejected for its epoch anyway.
+            // A marker would have bumped the producer epoch, so the epoch check already rejects a delayed batch.
             Some(_) if bumps_epoch => false,
             Some(entry) => entry.last_marker >= offset,
             None => self.forgotten_marker >= offset,
         }
     }
 
-    /// Closes the transactions whose records are all below `log_start`. No reader can see them any
-    /// more, and without a marker they would hold up `read_committed` consumers for ever.
+    /// Closes the open transactions whose records are all below `log_start`. No consumer can read those records any
+    /// more. If left open without a marker, such a transaction would hold back the last stable offset forever.
     pub(crate) fn close_deleted(&mut self, log_start: Offset) {
         let deleted: Vec<Offset> = self.open.range(..log_start).map(|(first_offset, _)| *first_offset).collect();
         for first_offset in deleted {

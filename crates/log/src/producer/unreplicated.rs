@@ -2,8 +2,8 @@ use std::collections::VecDeque;
 
 use raftsman_types::Offset;
 
-/// The maximum number of transactions that are tracked individually. Beyond that, the newest ones share an
-/// entry, which holds back the last stable offset a little longer.
+/// The maximum number of transactions that are tracked individually. Further transactions are merged into the last
+/// entry, which holds back the last stable offset a little longer than necessary.
 const MAX_ENTRIES: usize = 4096;
 
 /// Completed transactions whose marker is not yet below the high watermark. They still hold back the last stable

@@ -33,7 +33,7 @@ pub fn salvage(
         let Some(segment) = SegmentBytes::open(fs, &path, offsets, None)? else { continue };
         let mut batches = Vec::new();
         let mut covered = None::<Range<Offset>>;
-        // The position and the offset after the previous valid batch.
+        // The end position in the file and the next offset of the previous valid batch.
         let mut previous = None::<(u64, Offset)>;
         segment.visit_valid(|position, header, bytes| {
             let adjacent_end = previous.filter(|(end, _)| *end == position).map(|(_, offset)| offset);
@@ -91,7 +91,8 @@ pub(crate) fn keep_truncated(
     let Some(directory) = directory else { return Ok(()) };
     let fs = &*storage.fs;
     let from = Segment::log_path(storage, base_offset);
-    // With an end offset below `Offset::MAX`, the scan accepts a batch after the invalid one even if it is the last.
+    // Pass `Offset::MAX - 1` as the end offset. `Offset::MAX` would mean "unknown", and the scan would then reject the
+    // file's last batch if it follows an offset gap.
     let Some(segment) = SegmentBytes::open(fs, &from, base_offset..Offset::MAX - 1, None)? else { return Ok(()) };
     let position = cut_at.unwrap_or(0);
     let mut has_batch = matches!(segment.header_at(position)?, Scanned::Batch(_));
@@ -115,7 +116,7 @@ pub(crate) fn keep_truncated(
     };
     match keep() {
         Ok(()) => tracing::warn!(path = %to.display(), "keeping the batches that recovery truncates in quarantine"),
-        // Continue without the copy, or the log could never be opened on a full disk.
+        // Continue without the quarantine copy. Otherwise the log could never be opened on a full disk.
         Err(error) if error.is_transient() => tracing::error!(%error, "cannot keep the batches after a corrupt one"),
         Err(error) => return Err(error),
     }

@@ -27,9 +27,9 @@ pub(super) const CRC_POSITION: usize = 17;
 pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
-    /// The first offset that may not have been flushed. From here on, a batch found after corrupt bytes is accepted
-    /// only if its offset continues the offsets of the corrupt batches, because a crash can leave stale disk blocks in
-    /// the file.
+    /// The first offset that may not have been flushed. In the unflushed part of a file, a crash can leave stale disk
+    /// blocks that look like batches. A batch found there after corrupt bytes is therefore accepted only if its base
+    /// offset continues the offsets of the corrupt batches.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.
@@ -70,8 +70,8 @@ impl<'a> SegmentBytes<'a> {
         let mut expected = self.offsets.start;
         let mut is_searching = false;
         let mut valid_end = position;
-        // Two estimates of the end offset of the invalid batches since the last valid one: from their offset
-        // deltas, and from their record counts. Both are kept because either field may be corrupt.
+        // Two estimates of the offset at which the current run of invalid batches ends: one from their
+        // `last_offset_delta` and one from their `record_count`. Both are kept because either field may be corrupt.
         let mut claimed = None::<[Offset; 2]>;
         while scanner.position() < self.length {
             if let Scanned::Batch(header) = scanner.header()? {
@@ -79,7 +79,8 @@ impl<'a> SegmentBytes<'a> {
                 let must_continue =
                     claimed.is_some_and(|ends| ends[0].min(ends[1]).min(header.base_offset) >= self.unflushed_from);
                 let from = if continues { expected.max(header.base_offset) } else { expected };
-                // An unreadable header gives no offsets, so accept a gap of at most one offset per skipped byte.
+                // If the corrupt bytes had no readable header, the number of lost offsets is unknown. Accept an offset
+                // gap of at most one offset per skipped byte.
                 let skipped_bytes = (scanner.position() - valid_end) as Offset;
                 let may_continue =
                     is_searching && (1..=skipped_bytes).contains(&header.base_offset.saturating_sub(expected));
@@ -112,8 +113,8 @@ impl<'a> SegmentBytes<'a> {
         Ok(())
     }
 
-    /// Returns the header of an invalid batch, if its length is credible or can be corrected. The batch may
-    /// extend past the end of the file.
+    /// Returns the header of the invalid batch at `position`, if its length field is plausible or can be corrected. The
+    /// batch may extend past the end of the file.
     pub(super) fn invalid_header(&self, position: u64, expected: Offset) -> Result<Option<BatchHeader>, StorageError> {
         if let Scanned::Batch(header) = self.header_at(position)?
             && self.has_plausible_length(position, &header)?
@@ -127,7 +128,8 @@ impl<'a> SegmentBytes<'a> {
         if corrected.is_some() || expected < self.unflushed_from {
             return Ok(corrected);
         }
-        // Compaction leaves gaps, but the offsets of a segment span at most 32 bits.
+        // Accept the header only if its base offset is less than 2³² above `expected`. Compaction leaves gaps, but the
+        // offsets within a segment never differ by more.
         let is_near = |header: &BatchHeader| u32::try_from(header.base_offset.saturating_sub(expected)).is_ok();
         Ok(BatchHeader::parse(&bytes).ok().filter(is_near))
     }
@@ -156,8 +158,8 @@ impl<'a> SegmentBytes<'a> {
         Ok(!matches!(self.header_after(position, header)?, Scanned::Bad(_)))
     }
 
-    /// Returns the batch at the scanner's position, if it is valid. The CRC covers neither the offset nor the
-    /// leader epoch, so a batch after an offset gap is also checked against what follows it.
+    /// Returns the batch at the scanner's position, if it is valid. The CRC does not cover the base offset, so a batch
+    /// after an offset gap must also not overlap the next batch. The leader epoch is checked against `epochs`.
     fn validate(
         &self,
         scanner: &mut BatchScanner<'_>,

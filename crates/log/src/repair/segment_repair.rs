@@ -18,7 +18,7 @@ use crate::storage::LogStorage;
 
 const RELABEL_BYTES: usize = 4 << 20;
 
-/// Replacement batches for a repair: all that another copy of the log has within `offsets`. Some offsets may have no
+/// The batches that another replica has within `offsets`, fetched to repair this replica. Some offsets may have no
 /// record, because of compaction or because an earlier repair skipped them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CopiedRange {
@@ -37,7 +37,8 @@ pub(crate) struct RepairTarget {
     pub(crate) compacted_upto: Offset,
     pub(crate) is_compacted: bool,
     pub(crate) is_incomplete: bool,
-    /// Whether the last batch may end before the next segment begins.
+    /// Whether an offset gap between the segment's last batch and the next segment is legitimate, and not a loss of
+    /// data.
     pub(crate) is_before_gap: bool,
     pub(crate) index_interval_bytes: u64,
     pub(crate) epochs: EpochCache,
@@ -59,14 +60,14 @@ pub(super) struct Part {
     pub(super) content: Content,
 }
 
-/// The repair of one sealed segment. Call [`scan`](Self::scan), [`fill`](Self::fill) until nothing is
-/// [`missing`](Self::missing), [`write`](Self::write), and then `Log::swap_repaired`. The log is
-/// unchanged until then.
+/// The repair of one sealed segment. First call [`scan`](Self::scan). Then call [`fill`](Self::fill) until
+/// [`missing`](Self::missing) is empty. Finally, call [`write`](Self::write) and `Log::swap_repaired`. Only that last
+/// call changes the log.
 #[derive(Debug)]
 pub struct SegmentRepair {
     pub(crate) target: RepairTarget,
     pub(super) parts: Vec<Part>,
-    /// The bytes of the old file that are not valid batches.
+    /// The byte ranges of the corrupt segment file that hold no valid batches.
     pub(super) corrupt: Vec<Range<u64>>,
     spooled: u64,
     /// Whether the fetched batches have a record for each offset that they replace.
@@ -82,7 +83,7 @@ impl SegmentRepair {
         self.target.offsets.start
     }
 
-    /// The size of the repaired segment, as far as its batches are known.
+    /// Returns the size of the repaired segment so far: the total size of the intact and the fetched batches.
     pub fn size(&self) -> u64 {
         let size = |part: &Part| match &part.content {
             Content::Intact(bytes) | Content::Fetched(bytes) => bytes.end - bytes.start,
@@ -221,9 +222,9 @@ impl SegmentRepair {
         Some((expected, records))
     }
 
-    /// Whether the fetched batches are the same as the segment's original batches. They can differ because replicas
-    /// compact independently: the other replica may have removed a tombstone that this log still needs, or kept a
-    /// record whose tombstone this log has removed.
+    /// Returns whether the fetched batches are known to equal the batches that were lost. They can differ because
+    /// replicas compact independently. The other replica may have removed a tombstone that this log still needs, or
+    /// kept a record whose tombstone this log has removed.
     pub fn restores_original(&self) -> bool {
         let target = &self.target;
         !target.is_compacted

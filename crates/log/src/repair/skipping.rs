@@ -30,7 +30,7 @@ pub(crate) struct KnownTransactions {
     pub(crate) is_incomplete: bool,
 }
 
-/// A transaction that was open at the start of a gap, and is known to be committed.
+/// A committed transaction that was open at the start of a range of lost offsets, so its commit marker may be lost.
 struct Commit {
     gap_start: Offset,
     producer_id: ProducerId,
@@ -38,9 +38,9 @@ struct Commit {
 }
 
 impl SegmentRepair {
-    /// Skips the missing records, which leaves gaps in the offsets. Lost transaction markers are
-    /// written again. Otherwise a replay of the log would leave a transaction open, or give it the
-    /// outcome of its producer's next transaction.
+    /// Gives up on the missing records, which leaves offset gaps. Lost transaction markers are recreated. Otherwise
+    /// rebuilding the producer state would leave a transaction open, or give it the outcome of its producer's next
+    /// transaction.
     ///
     /// # Errors
     /// Fails on an I/O error.
@@ -72,7 +72,7 @@ impl SegmentRepair {
         Ok(())
     }
 
-    /// Returns the committed transactions whose markers may be in a gap.
+    /// Returns the committed transactions whose commit markers may be among the missing offsets.
     fn commits_before_gaps(&self) -> Result<Vec<Commit>, StorageError> {
         let known = &self.target.transactions;
         if known.is_incomplete {
@@ -115,7 +115,8 @@ impl SegmentRepair {
         Ok(commits)
     }
 
-    /// Calls `visit` with each batch of a transaction, and whether it is a commit marker.
+    /// Calls `visit` with the header of each transactional batch or marker in `content`, and a flag that is true for a
+    /// commit marker.
     fn visit_transactional(
         &self,
         content: &Content,

@@ -1,8 +1,9 @@
 //! Decides during log recovery whether an invalid batch after the recovery point is a torn write or corruption. A
 //! corrupt batch was once complete, so it may have been acknowledged.
 //!
-//! A crash leaves a file that ends early, sectors of zeros, or stale blocks. An invalid batch was written
-//! completely if a valid batch continues its offsets, or if a small correction makes its CRC match.
+//! A torn write leaves a file that ends early, or that has zeroed sectors or stale blocks. An invalid batch is known to
+//! have been written completely if a valid batch continues its offsets, or if a small correction, such as one flipped
+//! bit, makes its CRC match.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -26,7 +27,8 @@ pub(crate) fn written_end(
     offset: Offset,
     is_sealed: bool,
 ) -> Result<Option<Offset>, StorageError> {
-    // With an end offset below `Offset::MAX`, the scan accepts a batch after the invalid one even if it is the last.
+    // Pass `Offset::MAX - 1` as the end offset. `Offset::MAX` would mean "unknown", and the scan would then reject the
+    // file's last batch if it follows an offset gap.
     let Some(mut segment) = SegmentBytes::open(fs, path, offset..Offset::MAX - 1, None)? else { return Ok(None) };
     segment.unflushed_from = offset;
     let mut next_valid = None;
@@ -50,8 +52,8 @@ pub(crate) fn written_end(
     Ok(is_corrupt.then_some(offset + Offset::from(records)))
 }
 
-/// Whether `bytes` has only zeros within some disk sector, which suggests that the sector was never written. `bytes`
-/// starts at the file position `position`, with the batch whose base offset is `offset`.
+/// Returns whether `bytes` includes a disk sector of only zeros, which suggests that the sector was never written.
+/// `bytes` was read at the file position `position`, where the batch with the base offset `offset` begins.
 fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     let first_length = SECTOR_BYTES - (position % SECTOR_BYTES as u64) as usize;
@@ -61,12 +63,12 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     lacks_first || rest.chunks(SECTOR_BYTES).any(is_zero)
 }
 
-/// Whether an invalid batch is corrupt rather than torn, given that it has its full length and no valid batch follows
-/// it. In the active segment, an unexpected offset or leader epoch does not prove corruption, because a power cut may
-/// have reverted the checkpoint files.
+/// Returns whether an invalid batch is corrupt rather than torn. The batch must have its full length, and no valid
+/// batch may follow it. In the active segment, an unexpected offset or leader epoch does not prove corruption, because
+/// a power failure may have reverted the checkpoint files.
 fn is_corrupt(batch: &[u8], header: &BatchHeader, position: u64, offset: Offset, is_sealed: bool) -> bool {
-    // Ignore the batch's last sector if it is all zeros. An intact batch usually ends with a zero byte, which
-    // may be its only byte in that sector.
+    // Do not take an all-zero last sector for an unwritten one. An intact batch usually ends with a zero byte, which
+    // may be the batch's only byte in that sector.
     let last_sector = batch.len().saturating_sub((position as usize + batch.len()) % SECTOR_BYTES);
     let written = if batch[last_sector..].iter().all(|byte| *byte == 0) { last_sector } else { batch.len() };
     if has_unwritten_sector(&batch[..written], position, offset) {

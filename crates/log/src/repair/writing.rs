@@ -22,7 +22,7 @@ const COPY_BYTES: u64 = 1 << 20;
 pub struct RepairedSegment {
     storage: LogStorage,
     pub(crate) path: PathBuf,
-    /// The segment, whose indexes are still in memory. `None` once the log has taken the segment.
+    /// The segment, whose indexes are still in memory. `None` once `Log::swap_repaired` has taken it.
     pub(crate) segment: Option<Segment>,
 }
 
@@ -34,7 +34,8 @@ impl Drop for RepairedSegment {
     }
 }
 
-/// Copies bytes of the file at `from` to a position in the file at `to`.
+/// Copies the byte range `bytes` of the file at `from` into `target`, starting at `position`. `to` is the path of
+/// `target`, for error messages.
 pub(crate) fn copy_range(
     fs: &dyn FileSystem,
     from: &Path,
@@ -84,8 +85,8 @@ impl SegmentRepair {
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }
-        // `sync_context` is not used, so that a full disk is a transient error: nothing
-        // relies on this file yet.
+        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
+        // temporary file yet.
         file.sync_data().context("write out", &path)?;
 
         let mut segment = Segment::unread(storage, start, size, now);
@@ -105,7 +106,7 @@ impl SegmentRepair {
         Ok(repaired)
     }
 
-    /// Copies the corrupt bytes of the old file into a new directory, durably.
+    /// Durably copies the corrupt byte ranges of the original segment file into a new directory, one file per range.
     ///
     /// # Errors
     /// Fails on an I/O error.

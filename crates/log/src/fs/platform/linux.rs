@@ -17,8 +17,8 @@ const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
 /// behavior on other file systems is unknown.
 const RELIABLE: [u32; 2] = [0xef53, 0x5846_5342];
 
-/// The first kernel whose `syncfs` reports a failed write of the file system's journal. Failed write-backs are reported
-/// since 5.8.
+/// The first kernel version whose `syncfs` also reports a failed write of the ext4 or XFS journal. Versions from 5.8 on
+/// report only failed write-backs.
 const RELIABLE_FROM: (u32, u32) = (5, 17);
 
 #[derive(Debug)]
@@ -50,8 +50,8 @@ impl Platform for Linux {
         }
     }
 
-    /// `sendfile` to `/dev/null` fills the page cache without copying a byte. `POSIX_FADV_WILLNEED` would
-    /// not wait, and takes more than twice the CPU because it fills the cache page by page.
+    /// Uses `sendfile` to `/dev/null`, which fills the page cache without copying data. `POSIX_FADV_WILLNEED` is not
+    /// used: it does not wait for the disk, and takes more than twice the CPU because it fills the cache page by page.
     fn load(&self, file: &File, mut offset: u64, length: usize) -> usize {
         let is_device = |null: &File| null.metadata().is_ok_and(|found| found.file_type().is_char_device());
         let null = OpenOptions::new().write(true).open("/dev/null").ok().filter(is_device);
@@ -71,15 +71,15 @@ impl Platform for Linux {
 
     fn volume_sync(&self, directory: &File) -> io::Result<Option<VolumeSync>> {
         let file_system = rustix::fs::fstatfs(directory)?.f_type;
-        // Without /proc the version is unknown.
+        // If `/proc` is not mounted, the kernel version parses as 0.0, so `syncfs` is not used.
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let is_reliable = u32::try_from(file_system).is_ok_and(|number| is_reliable(number, kernel_version(&release)));
         let sync: VolumeSync = |directory| Ok(rustix::fs::syncfs(directory)?);
         Ok(is_reliable.then_some(sync))
     }
 
-    /// Takes an open file description (OFD) lock. A classic POSIX lock is released when the process closes any
-    /// descriptor of the file, so a failed second attempt to lock would release it.
+    /// Takes an open file description (OFD) lock. A classic POSIX lock would be lost as soon as the process closed any
+    /// descriptor of the file, for example after a failed second attempt to lock it.
     fn lock_records(&self, file: &File) -> io::Result<()> {
         let whole_file = whole_file();
         #[expect(unsafe_code, reason = "rustix has no binding of this command")]
@@ -91,7 +91,7 @@ impl Platform for Linux {
         let error = io::Error::last_os_error();
         match error.raw_os_error() {
             Some(libc::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
-            // Sandboxes that emulate Linux may know only classic POSIX locks.
+            // Fall back to a classic POSIX lock, because sandboxes that emulate Linux may not support OFD locks.
             Some(libc::EINVAL) => Ok(rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)?),
             _ => Err(error),
         }

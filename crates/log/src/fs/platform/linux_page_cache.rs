@@ -15,8 +15,8 @@ use rustix::io::Errno;
 
 use super::{FileEvent, PageCache};
 
-/// `f_type` of ext4 and XFS, the file systems that support zero-copy reads. Both read the disk on the calling thread,
-/// which `blocks_read` needs, and invalidate cached pages on a direct write, which `detach_page` needs.
+/// The `f_type` values of ext4 and XFS, the file systems that support zero-copy reads. `blocks_read` relies on both
+/// reading the disk on the calling thread. `detach_page` relies on both invalidating cached pages on a direct write.
 const SUPPORTED: [u32; 2] = [0xef53, 0x5846_5342];
 /// The default of `fs.pipe-user-pages-soft`.
 const DEFAULT_PIPE_PAGES: usize = 16_384;
@@ -45,8 +45,8 @@ impl PageCache for LinuxPageCache {
         self.page_bytes as u64
     }
 
-    /// Returns half of `fs.pipe-user-pages-soft`. Once a user reaches that limit, all of the user's processes get tiny
-    /// pipes.
+    /// Returns half of `fs.pipe-user-pages-soft`, in bytes. The other half is left free, because once a user reaches
+    /// the limit, the kernel gives all of that user's processes only tiny pipes.
     fn pipe_allowance_bytes(&self) -> usize {
         let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap_or_default();
         match limit.trim().parse().unwrap_or(DEFAULT_PIPE_PAGES) {
@@ -107,7 +107,7 @@ impl PageCache for LinuxPageCache {
     fn readahead_bytes(&self, file: &File) -> Option<u64> {
         let device = file.metadata().ok()?.dev();
         let directory = format!("/sys/dev/block/{}:{}", rustix::fs::major(device), rustix::fs::minor(device));
-        // A disk partition has the setting of its parent device.
+        // If the device is a disk partition, `read_ahead_kb` is in the directory of its parent device.
         let read = |parent| fs::read_to_string(format!("{directory}/{parent}/bdi/read_ahead_kb")).ok();
         read(".").or_else(|| read(".."))?.trim().parse::<u64>().ok()?.checked_mul(1024)
     }
@@ -143,8 +143,8 @@ impl PageCache for LinuxPageCache {
         Ok(Box::new(Pipe(reader)))
     }
 
-    /// Writes the page's own content with direct I/O, which removes the whole folio from the page cache.
-    /// `POSIX_FADV_DONTNEED` would skip a folio that a pipe or socket references.
+    /// Rewrites the page with its current content using direct I/O, which removes the page's whole folio from the page
+    /// cache. `POSIX_FADV_DONTNEED` would skip a folio that a pipe or socket references.
     fn detach_page(&self, file: &File, position: u64) -> io::Result<()> {
         let length = file.metadata()?.len();
         if position == 0 || position >= length {
@@ -182,7 +182,7 @@ fn splice(from: BorrowedFd<'_>, position: Option<&mut i64>, to: BorrowedFd<'_>, 
     checked(unsafe { libc::splice(from.as_raw_fd(), position, to.as_raw_fd(), ptr::null_mut(), length, flags) })
 }
 
-/// A path that leads to the file without a lookup on its disk, even after a rename.
+/// Returns the file's `/proc/self/fd` path, which needs no lookup on the file's disk and stays valid after a rename.
 fn path_of(file: &File) -> String {
     format!("/proc/self/fd/{}", file.as_raw_fd())
 }

@@ -21,14 +21,16 @@ pub(super) const NATIVE: &dyn Platform = &Portable;
 /// Syncs the whole volume that a directory is on.
 pub(super) type VolumeSync = fn(&File) -> io::Result<()>;
 
-/// Platform-specific file operations. The default methods are portable fallbacks, which are slower but as durable.
+/// Platform-specific file operations. The default methods are portable fallbacks, which are slower but give the same
+/// durability.
 pub(super) trait Platform: Debug + Sync {
     /// Switches direct I/O on or off. Returns whether the change succeeded.
     fn set_direct(&self, _file: &File, _is_direct: bool) -> bool {
         false
     }
 
-    /// Writes some of the bytes, and asks the kernel not to keep them in its page cache.
+    /// Writes `slices` at `offset`, and asks the kernel not to keep the data in its page cache. Returns the number of
+    /// bytes written, which may be fewer than requested.
     fn write_uncached(&self, _file: &File, _slices: &[IoSlice<'_>], _offset: u64) -> rustix::io::Result<usize> {
         Err(Errno::NOSYS)
     }
@@ -42,7 +44,7 @@ pub(super) trait Platform: Debug + Sync {
         Err(ErrorKind::Unsupported.into())
     }
 
-    /// Loads the start of a range into the page cache without copying it. Returns the bytes loaded.
+    /// Loads a range, or a prefix of it, into the page cache without copying it. Returns the number of bytes loaded.
     fn load(&self, _file: &File, _offset: u64, _length: usize) -> usize {
         0
     }
@@ -70,14 +72,14 @@ pub(super) trait Platform: Debug + Sync {
     }
 }
 
-/// The calls that zero-copy reads need.
+/// The page cache, pipe and inotify operations that zero-copy reads need.
 pub(super) trait PageCache: Debug + Send + Sync {
     fn page_bytes(&self) -> u64;
 
     /// The total capacity of the pipes that this process should use.
     fn pipe_allowance_bytes(&self) -> usize;
 
-    /// Checks that the other methods are reliable for this file.
+    /// Returns an error if zero-copy reads are unsafe for this file, for example because of its file system.
     fn check_support(&self, file: &File) -> io::Result<()>;
 
     /// Starts watching for other handles of the file being opened or closed. Returns the watch ID, which `take_events`
@@ -99,7 +101,8 @@ pub(super) trait PageCache: Debug + Send + Sync {
     /// Whether the whole range is in the page cache.
     fn is_resident(&self, file: &File, range: Range<u64>) -> io::Result<bool>;
 
-    /// Puts references to the pages of a range into a new pipe of `capacity` bytes.
+    /// Splices a byte range of the file into a new pipe of `capacity` bytes. The pipe references the cached pages, and
+    /// does not copy them.
     fn pin(&self, file: &File, range: Range<u64>, capacity: usize) -> io::Result<Box<dyn PinnedPages>>;
 
     /// See [`super::File::detach_page`].

@@ -10,8 +10,8 @@ use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy, lock};
 use crate::fs::File;
 use crate::fs::real::RealFile;
 
-/// A file gets an inotify watch only after a write or verified read of at least this size, so that logs with little
-/// traffic cost nothing.
+/// A file starts tracking verified batches only once this many bytes are written or verified in one call. Tracking
+/// needs an inotify watch, and this threshold spares logs with little traffic that cost.
 const MIN_WATCHED_BYTES: usize = 8 << 10;
 /// The largest page or file system block. A disk read starts at most this far before the requested position.
 const MAX_BLOCK_BYTES: u64 = 64 << 10;
@@ -20,15 +20,17 @@ const MAX_BLOCK_BYTES: u64 = 64 << 10;
 /// to a folio.
 const MAX_READAHEAD_WINDOWS: u64 = 3;
 
-/// A segment file that knows which of its cached batches are verified.
+/// A segment file that tracks which batches in the page cache are verified, meaning that this process has written them
+/// or checked their CRCs. Only verified batches can be served by zero-copy reads.
 #[derive(Debug)]
 pub struct ZeroCopyFile {
     inner: RealFile,
     shared: Arc<ZeroCopy>,
-    /// `None` if the file cannot be watched.
+    /// The file's inotify watch and verified batches, created on first use. Holds `None` if the file cannot be watched.
     watch: OnceLock<Option<Watch>>,
-    /// Reads and writes share this lock, and pinning is skipped unless it is free. A running read may be loading
-    /// unverified pages. A running write may hang while it holds an inode lock that pinning needs.
+    /// Reads and writes take this lock in shared mode. `pin` needs it exclusively, and gives up if it is taken. A
+    /// concurrent read might load unverified pages, and a concurrent write might hang while holding an inode lock that
+    /// `pin` needs.
     access: RwLock<()>,
 }
 
@@ -37,7 +39,8 @@ impl ZeroCopyFile {
         ZeroCopyFile { inner, shared, watch: OnceLock::new(), access: RwLock::default() }
     }
 
-    /// Records that the file has these valid batches at `position`.
+    /// Records that the batches in `pieces`, which are stored at `position`, are valid and may be served by zero-copy
+    /// reads.
     pub(crate) fn mark_verified(&self, mut position: u64, pieces: &[Bytes]) {
         if pieces.iter().map(Bytes::len).sum::<usize>() >= MIN_WATCHED_BYTES {
             self.watch.get_or_init(|| {
@@ -54,7 +57,7 @@ impl ZeroCopyFile {
         }
     }
 
-    /// Whether the file has enough verified batches to be worth keeping open.
+    /// Returns whether the file has enough verified batches for a zero-copy read, so that it is worth keeping open.
     pub(crate) fn has_verified_batches(&self) -> bool {
         self.watch().is_some_and(|watch| {
             watch.tracker.refresh();
@@ -79,7 +82,8 @@ impl ZeroCopyFile {
             self.detect_disk_reads(range.start, length, || watch.tracker.pin(&self.inner.file, range.start..end));
         let parts =
             pinned.inspect_err(|error| tracing::debug!("copying batches that cannot be pinned: {error}")).ok()??;
-        // Check again, because a page may have been evicted and loaded just before it was pinned.
+        // Check that the range is still verified. A page may have been evicted and reloaded from disk just before it
+        // was pinned.
         watch.tracker.refresh();
         (verified_end()?.0 >= end).then_some(PinnedBatches { parts, next_offset })
     }
@@ -93,8 +97,8 @@ impl ZeroCopyFile {
         self.detect_disk_reads(position, length, call)
     }
 
-    /// Runs a call that reads `length` bytes. If the call reads from the disk, all batches that it or its readahead may
-    /// have loaded stop counting as verified.
+    /// Runs `call`, which reads `length` bytes at `position`. If `call` reads from the disk, all batches that the read
+    /// or its readahead may have loaded stop counting as verified.
     fn detect_disk_reads<T>(&self, position: u64, length: usize, call: impl FnOnce() -> T) -> T {
         let Some(watch) = self.watch() else { return call() };
         let before = watch.tracker.cache.blocks_read();
@@ -149,8 +153,8 @@ impl File for ZeroCopyFile {
         self.access_at(offset, 0, || self.inner.write_all_at(bytes, offset))
     }
 
-    /// Marks the written batches as verified if the write stays in the page cache. Only a leader's appends stay cached,
-    /// and each of their pieces consists of validated batches.
+    /// Writes `pieces`, and marks their batches as verified if the write stays in the page cache. This is safe because
+    /// only a leader's appends stay cached, and the leader has validated those batches.
     fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {
         self.access_at(offset, 0, || self.inner.write_pieces_at(pieces, offset))?;
         if self.inner.caches_writes.load(Ordering::Relaxed) {

@@ -34,7 +34,8 @@ use crate::tail_cache::CacheBudget;
 pub(crate) const MIN_PINNED_BYTES: usize = 96 << 10;
 /// The largest pipe that an unprivileged process gets by default.
 const MAX_PIPE_BYTES: u64 = 1 << 20;
-/// Each pipe is charged at least this many bytes, so that the byte budget also limits the number of file descriptors.
+/// Each pipe counts as at least this many bytes against `Tracker::budget`, so that the budget also limits the number of
+/// file descriptors.
 const MIN_PIPE_BYTES: usize = 128 << 10;
 const MAX_AGE_SECONDS: u32 = 300;
 const EXPIRY_INTERVAL_SECONDS: u32 = 10;
@@ -48,7 +49,8 @@ pub struct ZeroCopy {
 }
 
 impl ZeroCopy {
-    /// Enables zero-copy reads of the files that are opened from now on. Each pipe takes a file descriptor.
+    /// Enables zero-copy reads of the files that are opened from now on. `max_pipes` limits the number of pipes in use,
+    /// each of which takes a file descriptor.
     pub fn enable(&self, max_pipes: usize) {
         self.max_pipes.get_or_init(|| max_pipes);
     }
@@ -69,7 +71,7 @@ impl ZeroCopy {
     }
 }
 
-/// Whole batches in the page cache.
+/// Complete batches whose page cache pages are referenced by pipes, ready to be sent to a socket.
 pub(crate) struct PinnedBatches {
     pub(crate) parts: Vec<PinnedBytes>,
     pub(crate) next_offset: Offset,
@@ -123,7 +125,8 @@ impl Tracker {
         Ok(Watch { tracker: Arc::clone(self), id, readahead_bytes, state: Arc::clone(entry.insert(Arc::default())) })
     }
 
-    /// Removes the spans that have expired, and those of files that were accessed through other handles.
+    /// Forgets the batches that were verified about `MAX_AGE_SECONDS` ago, and all verified batches of files that were
+    /// opened or closed through another handle.
     fn refresh(&self) {
         let mut watched = lock(&self.watched);
         let events = self.cache.take_events(&mut |id, event| {
@@ -146,7 +149,8 @@ impl Tracker {
         }
     }
 
-    /// Pins a range. Returns `None` if the budget is exhausted or a page is not cached.
+    /// Splices a byte range of the file into pipes. Returns `None` if the pipes would exceed `budget`, or if a page is
+    /// not in the page cache.
     fn pin(&self, file: &fs::File, range: Range<u64>) -> io::Result<Option<Vec<PinnedBytes>>> {
         let mut charged = Vec::new();
         let mut start = range.start;

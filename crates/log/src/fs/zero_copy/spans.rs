@@ -3,8 +3,8 @@ use std::ops::Range;
 use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
 
-/// Consecutive batches share a span up to this size. A zero-copy read can end only at the end of a span; any further
-/// batches are copied.
+/// Consecutive batches are merged into one span of up to this size. A zero-copy read can end only at the end of a span,
+/// so a fetch that ends within a span copies its batches from that span.
 const MAX_SPAN_BYTES: u32 = 128 << 10;
 
 /// The batches of a segment file that this process has written or verified, ordered by position. The spans also tell a
@@ -17,7 +17,7 @@ struct Span {
     start: u32,
     end: u32,
     next_offset: Offset,
-    /// When the first batch was verified, in seconds.
+    /// When the span's first batch was verified, in seconds since the `Tracker` was created.
     verified_at: u32,
 }
 
@@ -30,7 +30,8 @@ impl VerifiedSpans {
         })
     }
 
-    /// Adds the batches at `position`. Empty batches are left out, because a fetch response must not include them.
+    /// Marks `batches`, which are stored at `position`, as verified. Batches without records are left out, because a
+    /// fetch response must not include them.
     pub(super) fn add(&mut self, mut position: u64, mut batches: &[u8], now: u32) {
         while let Ok(header) = BatchHeader::parse(batches)
             && let Some(rest) = batches.get(header.size_in_bytes()..)
@@ -58,8 +59,8 @@ impl VerifiedSpans {
         }
     }
 
-    /// Returns the file position and the offset at which the consecutive spans at the start of `range` end. Stops
-    /// before a span that extends beyond `range` or the offset `upto`.
+    /// Follows adjacent spans from `range.start` on, and returns the file position and the next offset at the end of
+    /// the last one. Stops before a span that extends beyond `range` or the offset `upto`.
     pub(super) fn end_within(&self, range: Range<u64>, upto: Offset) -> Option<(u64, Offset)> {
         let mut found = None;
         let mut position = range.start;
