@@ -11,14 +11,12 @@ thread_local! {
     static SPARE_MISSING: Cell<Option<Arc<MissingBytes>>> = const { Cell::new(None) };
 }
 
-/// The file system and directory of one log. Cheap to clone, so that a flush can run without the
-/// log.
+/// The file system and directory of one log. It is cheap to clone, so that a flush can run without borrowing the `Log`.
 #[derive(Debug, Clone)]
 pub(crate) struct LogStorage {
     pub(crate) fs: Arc<dyn FileSystem>,
     pub(crate) directory: Arc<Path>,
-    /// Set for a read that must not wait for the disk: records the first bytes that were not in
-    /// memory.
+    /// Set only within `without_waiting`. Records the first byte range that was not in the page cache.
     missing: Option<Arc<MissingBytes>>,
 }
 

@@ -13,7 +13,8 @@ const NEWEST_TRIED: usize = 8;
 const OVERHEAD_BYTES: usize = 112;
 /// The maximum size of a slab: a buffer that consecutive small appends share, to save two allocations each.
 const MAX_SLAB_BYTES: usize = 32 << 10;
-/// A slab's size is at most 1/N of the bytes in the cache, so that a log with little traffic reserves no memory.
+/// A new slab's size is at most the cached bytes divided by this number, so that a log with little traffic reserves no
+/// memory.
 const SLABS_PER_CACHE: usize = 8;
 /// A slab has space for at least this many appends, so that little is wasted at its end.
 const APPENDS_PER_SLAB: usize = 8;
@@ -71,8 +72,8 @@ impl TailCache {
         self.budget = Some(budget);
     }
 
-    /// Returns `bytes` in a buffer that the cache can keep, copying them if necessary. The cache accounts
-    /// only for their length, so a small batch must not keep its whole request or frame in memory.
+    /// Returns `bytes` in a buffer that the cache can keep, copying them if necessary. The cache accounts only for
+    /// `bytes.len()`, so a small batch must not keep the buffer of its whole request alive.
     pub(crate) fn buffer_for(&mut self, bytes: Bytes) -> BytesMut {
         let length = bytes.len();
         let slab_bytes = (self.bytes / SLABS_PER_CACHE).min(MAX_SLAB_BYTES);
@@ -92,8 +93,8 @@ impl TailCache {
         }
     }
 
-    /// Adds an append. If it does not fit even without the older ones, the cache is left empty,
-    /// because it must not have gaps.
+    /// Adds an append, evicting older appends as needed. If the append does not fit even into an empty cache, the cache
+    /// is left empty, because it must be contiguous up to the log end.
     pub(crate) fn push(&mut self, base_offset: Offset, next_offset: Offset, bytes: Bytes, limit_bytes: usize) {
         if self.appends.back().is_some_and(|last| last.next_offset > base_offset) {
             self.clear();
@@ -114,7 +115,8 @@ impl TailCache {
         self.appends.push_back(CachedAppend { base_offset, next_offset, bytes });
     }
 
-    /// Returns the cached appends from the one that contains `from` on. `None` if `from` is not cached.
+    /// Returns the cached appends, starting with the append that contains the offset `from`. Returns `None` if `from`
+    /// is not cached.
     pub(crate) fn appends_from(&self, from: Offset) -> Option<impl Iterator<Item = (Offset, Offset, &Bytes)>> {
         if self.appends.back()?.next_offset <= from {
             return None;
@@ -128,8 +130,8 @@ impl TailCache {
         Some(self.appends.range(first..).map(|append| (append.base_offset, append.next_offset, &append.bytes)))
     }
 
-    /// Removes everything after the new log end `end_offset`. If that splits an append of several
-    /// batches, the cache is cleared.
+    /// Removes the appends after the new log end `end_offset`. If `end_offset` lies within an append of several
+    /// batches, clears the whole cache.
     pub(crate) fn truncate(&mut self, end_offset: Offset) {
         while self.appends.back().is_some_and(|last| last.next_offset > end_offset) {
             if let Some(last) = self.appends.pop_back() {

@@ -8,9 +8,9 @@ use raftsman_types::Offset;
 use super::{FoundBatch, Segment};
 use crate::fs::{File, read_full_at};
 
-/// The places where recent reads ended, most recent first. Each cursor marks the end of a verified batch,
-/// with the next relative offset in its upper 32 bits and the file position in its lower 32 bits. An unused
-/// cursor is 0. A truncation clears all cursors.
+/// The places where recent reads ended, most recent first. Each cursor marks the end of a verified batch. Its upper 32
+/// bits hold the next offset, relative to the segment's base offset, and its lower 32 bits hold the file position. An
+/// unused cursor is 0. A truncation clears all cursors.
 #[derive(Debug, Default)]
 pub(super) struct ReadCursors([AtomicU64; 4]);
 

@@ -10,17 +10,17 @@ use crate::error::{IoContext, StorageError};
 use crate::storage::LogStorage;
 use crate::tail_cache::CacheBudget;
 
-/// The most bytes and appends that are deferred in one segment. An append that exceeds this is written immediately,
-/// together with the deferred ones.
+/// The limits on deferred bytes and deferred appends per segment. An append that would exceed a limit is written
+/// immediately, together with the deferred appends.
 const MAX_DEFERRED_BYTES: u64 = 8 << 20;
 const MAX_DEFERRED_APPENDS: usize = 1024;
 
 /// The conditions for deferring an append's write to a later flush.
 #[derive(Debug, Clone)]
 pub(crate) struct Deferral {
-    /// Smaller appends are written immediately, unless earlier ones are deferred.
+    /// An append smaller than this is written immediately, unless earlier appends are still deferred.
     pub(crate) from_bytes: usize,
-    /// Limits the deferred bytes of all logs that share it.
+    /// The memory limit for deferred bytes, shared with other logs.
     pub(crate) budget: Option<Arc<CacheBudget>>,
 }
 
@@ -38,7 +38,7 @@ impl Segment {
         pending.push(first.base_offset, bytes)
     }
 
-    /// Writes the deferred bytes below `upto` and discards the rest.
+    /// Writes the deferred bytes below the file position `upto`, and discards the remaining deferred bytes.
     pub(crate) fn write_deferred(&mut self, storage: &LogStorage, upto: u64) -> Result<(), StorageError> {
         if let Some(pending) = &self.pending {
             let path = self.path(storage);
@@ -49,8 +49,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Truncates the file at `position`, after writing the deferred bytes below it. If there is no
-    /// disk space for that, the segment is unchanged.
+    /// Writes the deferred bytes below `position`, and then truncates the file at `position`. If the disk is full, the
+    /// segment is unchanged.
     pub(super) fn truncate_file(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
@@ -67,8 +67,8 @@ impl Segment {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }
 
-    /// Returns whether an early write is due: more than `bytes` deferred bytes are neither durable nor covered by an
-    /// earlier call that returned true.
+    /// Returns whether the deferred appends should be written ahead of the next flush. This is the case if more than
+    /// `bytes` bytes are not durable yet and were appended since this method last returned true.
     pub(crate) fn request_write(&mut self, bytes: u64) -> bool {
         let from = self.durable_size();
         self.pending.as_mut().is_some_and(|pending| pending.request_write(from, bytes))
@@ -89,7 +89,7 @@ impl Segment {
         }
     }
 
-    /// The first offset that is not written yet.
+    /// Returns the base offset of the oldest deferred append, or `None` if no append is deferred.
     pub(crate) fn first_deferred_offset(&self) -> Option<Offset> {
         self.pending.as_ref().and_then(PendingWrites::first_offset)
     }

@@ -54,16 +54,17 @@ impl Segment {
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// The index entry at or above `offset`, in the same form as [`Segment::floor`] returns it.
+    /// Returns the file position and the last offset of the closest indexed batch at or above `offset`.
     fn ceiling(&self, storage: &LogStorage, offset: Offset) -> Result<Option<(u64, Offset)>, StorageError> {
         let entry = self.offset_index.ceiling(storage, self.base_offset, offset - self.base_offset)?;
         let found = entry.map(|entry| (u64::from(entry.position), self.base_offset + i64::from(entry.relative_offset)));
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// Checks whether the offset gap before `found`, the batch found for `offset`, is due to compaction or to
-    /// corrupt base offsets. It is corruption if the index disagrees with the batch and the offsets in the
-    /// rest of the segment are out of order. If they are in order, only the index is wrong.
+    /// Checks whether the offset gap before `found`, the result of looking up `offset`, is due to compaction or to
+    /// corrupt base offsets. Reports corruption only if the offset index disagrees with `found` and the offsets in the
+    /// rest of the segment are out of order. If those offsets are in order, the index is wrong and the batches are
+    /// valid.
     pub(crate) fn check_gap(
         &self,
         storage: &LogStorage,
@@ -97,8 +98,8 @@ impl Segment {
         Err(FindError::Corrupt { path, position: found.position, source })
     }
 
-    /// Returns an offset at or before the first record with at least `timestamp`. Uses an entry of the time
-    /// index only if it matches the batch that it points to.
+    /// Returns an offset at or before the first record whose timestamp is at least `timestamp`. Uses a time index entry
+    /// only if the entry matches the batch that it points to.
     pub(crate) fn floor_offset_for_timestamp(
         &self,
         storage: &LogStorage,
@@ -124,8 +125,8 @@ impl Segment {
     ) -> Result<bool, StorageError> {
         let offset = self.base_offset + i64::from(entry.relative_offset);
         match self.find(storage, file, offset) {
-            // Before Kafka 3.7, an entry has the offset of the first record with the timestamp, not the
-            // batch's last offset.
+            // Kafka before 3.7 indexes the offset of the first record with the timestamp, not the batch's last offset.
+            // So accept any offset within the batch.
             Ok(Some(found)) => Ok(found.header.base_offset <= offset && found.header.max_timestamp == entry.timestamp),
             Ok(None) | Err(FindError::Corrupt { .. }) => Ok(false),
             Err(FindError::Storage(error)) => Err(error),
@@ -195,8 +196,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Searches from an index entry's batch on, or from the segment's start. Offsets that do not increase are reported
-    /// as corruption.
+    /// Returns the first batch that ends at or after `offset`. The scan starts at the index entry `floor`, or at the
+    /// segment's start if `floor` is `None`. Offsets that do not increase are reported as corruption.
     fn find_from(
         &self,
         file: &dyn File,

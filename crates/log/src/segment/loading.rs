@@ -12,10 +12,9 @@ use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, Scanned, WalkEnd, wa
 use crate::storage::LogStorage;
 
 impl Segment {
-    /// Loads a segment whose content is known to be valid. Uses the indexes if their last entries
-    /// match the log, and reads only the batches after those; otherwise rebuilds the indexes. Also
-    /// returns the offset after the last batch. The caller decides what to do about a problem in
-    /// the log itself.
+    /// Loads a segment that needs no recovery. If the last index entries match the `.log` file, only the batches after
+    /// those entries are read. Otherwise the indexes are rebuilt. Returns the segment, where the scan ended, and the
+    /// offset after the last batch. The caller has to handle an invalid batch, which is reported in `WalkEnd::problem`.
     pub(crate) fn load(
         storage: &LogStorage,
         base_offset: Offset,
@@ -74,7 +73,7 @@ impl Segment {
         let indexed_timestamp = segment.time_index.last().map(|time| time.timestamp);
         let (end, next_offset) =
             segment.walk_from(storage, position, known_from_here, CheckDepth::Headers, index_interval_bytes, |_| ())?;
-        // The time index of a sealed segment ends with its largest timestamp.
+        // A sealed segment's time index must end with the segment's largest timestamp, or else it is stale.
         let is_stale = is_sealed && indexed_timestamp.is_some_and(|indexed| segment.max_timestamp > indexed);
         if end.problem.is_none() && (is_stale || !segment.newest_time_entry_fits(storage, &*file)?) {
             tracing::warn!(segment = %path.display(), "rebuilding a time index that does not match its segment");
@@ -155,7 +154,8 @@ impl Segment {
         let mut too_far = false;
         self.bytes_since_index_entry = 0;
         let mut end = walk(&mut scanner, known, depth, |position, header| {
-            // Stop at an offset that is too far from the base offset for an index entry. No leader writes one.
+            // Stop at a batch whose offset relative to the base offset overflows an index entry's 31 bits. A leader
+            // rolls the segment before that can happen.
             too_far = header.last_offset() - base_offset > i64::from(i32::MAX);
             if too_far {
                 return Ok(ControlFlow::Break(()));

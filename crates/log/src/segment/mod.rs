@@ -46,7 +46,7 @@ pub(crate) struct Segment {
     pub(crate) size: u64,
     /// The number of bytes that are known to be durable in the segment file.
     pub(crate) synced_size: u64,
-    /// Bytes from `synced_size` up to here are durable in the journal.
+    /// The bytes from `synced_size` up to this position are durable in the log directory's journal.
     pub(crate) journalled_size: u64,
     /// Deferred writes, which the next flush of the file has to write.
     pending: Option<PendingWrites>,
@@ -68,14 +68,15 @@ pub(crate) struct Segment {
     pub(crate) is_before_gap: bool,
     /// Whether opening the log found corrupt or missing batches, which a repair has to fetch.
     pub(crate) is_incomplete: bool,
-    /// Whether an earlier process has marked this segment as corrupt.
+    /// Whether the segment was marked as corrupt before the last restart.
     pub(crate) is_marked_corrupt: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.
     pub(crate) max_timestamp: i64,
     /// Last offset of the batch with the largest timestamp.
     pub(crate) offset_of_max_timestamp: Offset,
-    /// The first batch's timestamp, or -1 if there is none. `segment.ms` counts from it.
+    /// The first batch's largest timestamp, or -1 if there is none. The segment's age for `segment.ms` is measured from
+    /// this timestamp.
     first_timestamp: i64,
     created: WallTime,
     /// The seed for the roll jitter (`segment.jitter.ms`). It differs between logs.
@@ -130,8 +131,8 @@ impl Segment {
             if !error.is_out_of_space() {
                 return Err(error);
             }
-            // A segment can work without reserved space; it then allocates as it grows. Whatever
-            // was reserved is released.
+            // Preallocation is optional: without it, the file allocates space as it grows. Release any space that the
+            // failed preallocation has reserved.
             tracing::debug!(%error, "creating a segment without reserved disk space");
             file.set_length(0).context("truncate", &path).map_err(StorageError::into_permanent)?;
         }
@@ -248,7 +249,7 @@ impl Segment {
         file.set_length(self.size).context("truncate", &path)
     }
 
-    /// Writes the indexes of a segment that gets no more batches.
+    /// Completes and writes the indexes of a segment that will receive no more appends.
     pub(crate) fn seal(&mut self, storage: &LogStorage, sync: bool) -> Result<(), StorageError> {
         self.push_time_entry();
         self.offset_index.seal(storage, self.base_offset, sync)?;
@@ -278,8 +279,8 @@ impl Segment {
         self.first_timestamp
     }
 
-    /// Whether offsets are missing between batches or records. If so, the segment was compacted, so an offset gap after
-    /// the segment need not mean lost data.
+    /// Returns whether the segment has offset gaps between or within its batches. Such gaps show that the segment was
+    /// compacted, so a gap after the segment need not mean lost data.
     pub(crate) fn shows_compaction(&self, storage: &LogStorage) -> Result<bool, StorageError> {
         let mut expected = self.base_offset;
         let mut shows = false;
@@ -299,8 +300,8 @@ impl Segment {
             || self.transactions.pending() > 0
     }
 
-    /// Writes the indexes of a segment that may get more batches after the log is opened again. If the offset
-    /// index is empty, its file and the time index's are removed, because a broker can have many small logs.
+    /// Writes the indexes of a segment that may receive more appends after the log is reopened. If the offset index is
+    /// empty, removes the `.index` and `.timeindex` files instead, to save files on a broker with many small logs.
     pub(crate) fn close_indexes(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
         if self.offset_index.len() > 0 {
             self.offset_index.seal(storage, self.base_offset, false)?;
@@ -316,8 +317,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Removes everything from `position` on, where the batch with `offset` begins, and syncs the file. If
-    /// the truncation fails on a full disk, the segment is unchanged.
+    /// Truncates the segment at `position`, where the batch with `offset` begins, and syncs the file. If the truncation
+    /// fails on a full disk, the segment is unchanged.
     pub(crate) fn truncate(
         &mut self,
         storage: &LogStorage,
@@ -360,8 +361,8 @@ impl Segment {
             self.max_timestamp = time.timestamp;
             self.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
         }
-        // The time index may now end before the offset index does, because its entry pointed after the truncation
-        // point. So the scan starts at the batch of the last remaining timestamp.
+        // Rescan the batches to restore `max_timestamp`. The scan starts at the last remaining time index entry, not at
+        // the last offset index entry, because the truncation may have left the time index further behind.
         let from = match self.time_index.last() {
             Some(time) => self.checked_floor_position(storage, base_offset + i64::from(time.relative_offset))?,
             None => 0,
@@ -372,7 +373,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Truncates bytes that recovery found to be invalid. The indexes have been built without them.
+    /// Truncates the invalid bytes that recovery found from `position` on. The indexes have no entries for these bytes.
     pub(crate) fn truncate_invalid_tail(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         let path = self.path(storage);
         let file = self.file_to_write(storage)?;
@@ -391,7 +392,8 @@ impl Segment {
     /// Returns the segment file for writing, and marks it as unsynced.
     pub(crate) fn file_to_write(&self, storage: &LogStorage) -> Result<Arc<dyn File>, StorageError> {
         let file = self.file(storage)?;
-        // Marking the file before the write is safe: the returned handle keeps the file open until the write.
+        // Marking the file as unsynced before the caller writes is safe, because the returned handle keeps the file
+        // open until the write.
         self.file.mark_unsynced();
         file.cache_writes(self.caches_writes);
         Ok(file)
@@ -450,7 +452,8 @@ impl Segment {
         if self.max_timestamp != NO_TIMESTAMP && !self.is_incomplete {
             return Ok(self.max_timestamp);
         }
-        // The modification time also stands in for the unknown timestamps after a corrupt batch.
+        // The modification time is also used for an incomplete segment, because the timestamps after its corrupt batch
+        // are unknown.
         Ok(self.modified(storage)?.max(self.max_timestamp))
     }
 

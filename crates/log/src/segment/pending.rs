@@ -1,6 +1,6 @@
-//! Deferred writes: batches that are in the log but not yet in its file. A flush writes several of them together, on a
-//! thread that may block. This does not weaken durability, because written batches are not durable before a flush
-//! either.
+//! Deferred writes: batches that are appended to the log but not yet written to the segment file. A flush writes
+//! several batches together, on a thread that may block. Deferring does not weaken durability, because even a written
+//! batch is durable only after a flush.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -22,7 +22,7 @@ pub(crate) struct PendingWrites {
     start: u64,
     pieces: VecDeque<DeferredAppend>,
     bytes: u64,
-    /// The file position up to which an early write was requested.
+    /// The file position up to which a write ahead of the next flush was requested. See `request_write`.
     requested: u64,
     write_state: Arc<SharedWriteState>,
     budget: Option<Arc<CacheBudget>>,
@@ -45,9 +45,10 @@ struct SharedWriteState {
 struct WriteState {
     /// The file is written up to this position.
     written: u64,
-    /// Set when the log has written or discarded all remaining deferred appends. Flushes then must not write any more.
+    /// Set when the log itself has written or discarded all deferred appends. Once it is set, flushes must not write.
     closed: bool,
-    /// The error of a failed write, which keeps other threads from retrying the write. It is not set for a full disk.
+    /// The error of a failed write, which keeps other threads from retrying the write. A full disk is not recorded
+    /// here, so that the write can be retried.
     failure: Option<String>,
 }
 
@@ -135,7 +136,7 @@ impl PendingWrites {
         self.bytes
     }
 
-    /// The first offset that is not written yet.
+    /// Returns the base offset of the oldest deferred append.
     pub(crate) fn first_offset(&self) -> Option<Offset> {
         self.pieces.front().map(|piece| piece.base_offset)
     }
@@ -150,8 +151,8 @@ impl PendingWrites {
         granted
     }
 
-    /// Returns whether an early write is due: the deferred appends end more than `bytes` beyond both the file position
-    /// `from` and the last requested write. If so, records the request.
+    /// Returns whether the deferred appends should be written ahead of the next flush, and if so, updates `requested`.
+    /// This is the case if they end more than `bytes` beyond both the file position `from` and `requested`.
     pub(crate) fn request_write(&mut self, from: u64, bytes: u64) -> bool {
         let end = self.start + self.bytes;
         let is_due = end > self.requested.max(from) + bytes;
@@ -179,8 +180,8 @@ impl PendingWrites {
         }
     }
 
-    /// Writes everything below `upto`, truncates the file there if `cut` is set, and stops running
-    /// flushes from writing. After success this value must be dropped, which discards the rest.
+    /// Writes the deferred bytes below `upto`, truncates the file at `upto` if `cut` is set, and stops running flushes
+    /// from writing. After success the caller must drop `self`, which discards the bytes from `upto` on.
     pub(crate) fn write_deferred(&self, file: &dyn File, upto: u64, cut: bool) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
         let mut pieces = self.all();
@@ -198,7 +199,7 @@ impl PendingWrites {
         Ok(())
     }
 
-    /// Waits for a running write, and keeps flushes from writing until the result is dropped.
+    /// Waits for a write in progress, and keeps flushes from writing until the returned guard is dropped.
     pub(super) fn pause(&self) -> impl Sized {
         self.write_state.lock()
     }
@@ -246,7 +247,8 @@ impl File for SegmentReader<'_> {
             return self.file.read_at(buffer, offset);
         }
         if let Some(before) = self.start.checked_sub(offset).filter(|before| *before > 0) {
-            // Read only up to `start`, because a running flush may have written part of the rest.
+            // Read the file only up to `start`, because a running flush may have written the bytes after it only
+            // partly.
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }

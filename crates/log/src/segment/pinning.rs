@@ -1,4 +1,4 @@
-//! A segment's part in zero-copy reads, which `fs::zero_copy` explains.
+//! Pins a segment's pages for zero-copy reads. `fs::zero_copy` explains how these reads work.
 
 use std::sync::atomic::Ordering;
 
@@ -12,12 +12,13 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, MIN_PINNED_BYTES, PinnedBatches, ZeroCopyFile, with_descriptor_retry};
 use crate::storage::LogStorage;
 
-/// The maximum number of bytes pinned in one step. A read that exceeds the pipe budget can then still pin its first
-/// batches.
+/// The maximum number of bytes pinned in one step. Pinning in steps lets a read pin its first batches even if the whole
+/// read exceeds the memory budget for pipes.
 const MAX_PINNED_BYTES: usize = 4 << 20;
 
 impl Segment {
-    /// Pins up to `max_bytes` of verified batches from `position` on, none of which reaches beyond `upto`.
+    /// Pins up to `max_bytes` of already verified batches for a zero-copy read, starting at `position`. Only batches
+    /// that end at or before the offset `upto` are included.
     pub(crate) fn pin(&self, file: &dyn File, position: u64, max_bytes: usize, upto: Offset) -> Option<PinnedBatches> {
         let length = (self.size - position).min(max_bytes.min(MAX_PINNED_BYTES) as u64);
         if length < MIN_PINNED_BYTES as u64 {
@@ -28,8 +29,8 @@ impl Segment {
         Some(pinned)
     }
 
-    /// Records that a read has verified these batches. Deferred writes are left out, because they were read from memory
-    /// and not from the file.
+    /// Records that a read has verified `batches`, so that later reads of them can be zero-copy. Deferred writes are
+    /// left out, because they were read from memory and not from the file.
     pub(crate) fn mark_verified(&self, file: &dyn File, position: u64, batches: &Bytes) {
         let Some(file) = file.zero_copy() else { return };
         let written = self.size - self.pending.as_ref().map_or(0, PendingWrites::bytes);
@@ -37,20 +38,20 @@ impl Segment {
         file.mark_verified(position, &[batches.slice(..length)]);
     }
 
-    /// Keeps a truncation at `position` from changing the responses that clients have not read yet.
+    /// Keeps a truncation at `position` from changing page cache pages that zero-copy fetch responses still reference.
     pub(super) fn protect_pinned(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         if position >= *self.pinned_end.get_mut() {
             return Ok(());
         }
         let file = self.file_to_write(storage)?;
-        // No flush may write to the page while it is being detached.
+        // No flush may write to the page at `position` while `detach_page` runs.
         let _paused = self.pending.as_ref().map(PendingWrites::pause);
         with_descriptor_retry(storage.fs.open_files(), || file.detach_page(position))
             .context("truncate", &self.path(storage))
     }
 
-    /// Closes the file unless it has enough verified batches for a zero-copy read, because closing the file discards
-    /// the record of which batches are verified. The limit on open files may still close the file.
+    /// Closes the file, unless it has enough verified batches for a zero-copy read. Closing such a file would discard
+    /// the record of which batches are verified. The limit on open files may still close it.
     pub(crate) fn close_cold_file(&mut self) {
         let file = self.file.if_open();
         if !file.is_some_and(|file| file.zero_copy().is_some_and(ZeroCopyFile::has_verified_batches)) {

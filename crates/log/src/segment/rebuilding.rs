@@ -12,7 +12,8 @@ use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, walk};
 use crate::storage::LogStorage;
 
 impl Segment {
-    /// Checks all batches, which end at or before `end`. Returns the offset after the last one.
+    /// Verifies the CRCs and offsets of all batches, none of which may end after the offset `end`. Returns the offset
+    /// after the last batch.
     pub(crate) fn check_batches(&self, storage: &LogStorage, end: Offset) -> Result<Offset, FindError> {
         let file = self.reader(storage)?;
         let path = self.path(storage);
@@ -29,8 +30,8 @@ impl Segment {
         }
     }
 
-    /// Rebuilds both indexes from the batches, which must have been checked. After an error the indexes have fewer
-    /// entries, which only makes lookups slower.
+    /// Rebuilds the offset and time indexes. The caller must have run `check_batches`. After an error the indexes are
+    /// incomplete, which only makes lookups slower.
     pub(crate) fn reindex(&mut self, storage: &LogStorage, index_interval_bytes: u64) -> Result<(), StorageError> {
         let largest = (self.max_timestamp, self.offset_of_max_timestamp);
         self.offset_index = SparseIndex::empty();

@@ -49,7 +49,8 @@ impl Segment {
 }
 
 impl IndexFile {
-    /// Returns the entries that the log has written. `None` if the file is missing, too short or unreadable.
+    /// Reads the entries that the log has written to this index file. Returns `None` if the file is missing, too short
+    /// or unreadable.
     pub(crate) fn entries<E: IndexEntry>(&self) -> Option<Vec<E>> {
         let mut bytes = vec![0; self.written_entries * E::BYTES];
         let length = self.file.as_deref().map_or(Ok(0), |file| read_full_at(file, &mut bytes, 0));

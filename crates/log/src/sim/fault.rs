@@ -16,10 +16,10 @@ pub enum Survival {
 pub enum Fault {
     /// The operation fails once, without effect.
     Error(ErrorKind),
-    /// This and every later such operation fails without effect, until
-    /// [`MemoryFs::disarm`](super::MemoryFs::disarm).
+    /// This operation and all later operations of the targeted kind fail without effect, until
+    /// [`MemoryFs::disarm`](super::MemoryFs::disarm) is called.
     ErrorFromHere(ErrorKind),
-    /// A write stores this many bytes and then fails, once.
+    /// One write fails after storing only this many bytes.
     TornWrite(usize),
     /// This and every later operation fails, until [`MemoryFs::crash`].
     PowerCut,
@@ -30,7 +30,7 @@ pub enum Fault {
 pub enum FaultTarget {
     /// Every operation that changes something or syncs.
     AnyChange,
-    /// Writes to files, and files created, truncated, renamed and removed.
+    /// Writing, creating, truncating, renaming or removing a file.
     Write,
     Rename,
     Sync,

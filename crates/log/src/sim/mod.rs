@@ -16,8 +16,8 @@ use crate::fs::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, Vo
 
 pub use self::fault::{Fault, FaultPlan, FaultTarget, Survival};
 
-/// A file system in memory that knows what a power cut would leave: file content up to the last
-/// `sync_data` and names up to the last `sync_directory`. Clones share the content.
+/// An in-memory file system that can simulate power cuts. A power cut keeps file content up to the last `sync_data`,
+/// and directory entries up to the last `sync_directory`. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub struct MemoryFs {
     state: Arc<Mutex<FsState>>,
@@ -58,21 +58,21 @@ impl MemoryFs {
         self.state().invalidate_handles();
     }
 
-    /// Plans a fault, replacing one that has not happened yet.
+    /// Schedules a fault. It replaces any previously scheduled fault.
     pub fn inject(&self, plan: FaultPlan) {
         let mut state = self.state();
         state.plan = Some(plan);
         state.struck = false;
     }
 
-    /// Removes the planned fault. Returns whether it has happened.
+    /// Cancels the scheduled fault. Returns whether the fault was triggered.
     pub fn disarm(&self) -> bool {
         let mut state = self.state();
         state.plan = None;
         state.struck
     }
 
-    /// Number of operations so far that changed something or synced.
+    /// Returns how many modifying operations and syncs have run so far.
     pub fn changes(&self) -> u64 {
         self.state().changes
     }
@@ -439,8 +439,8 @@ impl File for MemoryFile {
         Ok(())
     }
 
-    /// Reserves capacity without changing the file's content. If there is not enough space, all that is left is
-    /// allocated, as some file systems do.
+    /// Reserves capacity without changing the file's content. If there is not enough space, reserves all remaining
+    /// space and then fails, as some real file systems do.
     fn preallocate(&self, length: u64) -> io::Result<()> {
         let mut state = self.change(FaultTarget::Write)?;
         let free = state.free();

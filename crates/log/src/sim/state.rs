@@ -20,7 +20,8 @@ pub(super) struct FsState {
     /// Whether the last planned fault has happened.
     pub(super) struck: bool,
     pub(super) powerless: bool,
-    /// The number of simulated crashes and kills. It invalidates the handles that were opened before the last one.
+    /// The number of simulated crashes and kills so far. A handle is valid only while this number is the same as when
+    /// the handle was opened.
     pub(super) life: u64,
     pub(super) locked: BTreeSet<PathBuf>,
     pub(super) now: WallTime,
@@ -73,7 +74,7 @@ pub(super) struct FileContent {
     pub(super) modified: WallTime,
     /// The length up to which space is reserved.
     pub(super) reserved_bytes: u64,
-    /// Whether a reader would have to wait for a disk.
+    /// Whether the file is missing from the simulated page cache, so that a read would block.
     pub(super) is_cold: bool,
     pub(super) failed_write_backs: FailedWriteBacks,
     /// Whether a failed write-back has lost unsynced data.

@@ -6,8 +6,8 @@ use rustix::io::Errno;
 
 use super::MemoryFs;
 
-/// Failed write-backs of one file or a whole volume. As on Linux, each handle reports an error
-/// once: for failures since it was opened, and for earlier ones that no handle has reported.
+/// The failed write-backs of one file or a whole volume. As on Linux, a sync through a handle reports a failure only
+/// once. A handle reports the failures since it was opened, and earlier failures that no other handle has reported.
 #[derive(Debug, Default)]
 pub(super) struct FailedWriteBacks {
     count: u64,
@@ -36,8 +36,8 @@ impl FailedWriteBacks {
 }
 
 impl MemoryFs {
-    /// Simulates a failed write-back of a file's unsynced data. Readers still find it in memory,
-    /// but it is never written, so a power cut loses it.
+    /// Simulates a failed write-back of a file's unsynced data. The data stays readable from the page cache but never
+    /// reaches the disk, so a power cut loses it.
     ///
     /// # Errors
     /// Returns `NotFound` if the file does not exist.

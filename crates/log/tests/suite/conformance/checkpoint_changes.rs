@@ -1,4 +1,4 @@
-//! The change logs of large checkpoint files.
+//! Tests of the `.changes` files, to which updates of large checkpoint files are appended.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -21,7 +21,8 @@ fn open(fs: &MemoryFs) -> LogDirectory {
     LogDirectory::open(Arc::new(fs.clone()), "/data").unwrap()
 }
 
-/// All partitions start at 10, and the change log has space for a few changes.
+/// Creates a checkpoint file in which every log start offset is 10. The file is large enough for a few updates to go to
+/// its change log before a merge.
 fn filled() -> (MemoryFs, LogDirectory) {
     let fs = MemoryFs::new();
     let directory = open(&fs);

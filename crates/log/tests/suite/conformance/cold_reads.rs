@@ -12,8 +12,8 @@ use rustix::fs::Advice;
 
 use super::rig::{NOW, Rig, TOPIC_ID, batch, marker, small_segments};
 
-/// Reads like a broker. Returns how many loads were needed first, and `None` if the file system
-/// does not report what is in memory.
+/// Reads as a broker does: tries without blocking, and loads the missing bytes after each page cache miss. Returns the
+/// number of loads and the data. The data is `None` if the file system does not support non-blocking reads.
 fn read(log: &Log, from: Offset) -> (usize, Option<ReadData>) {
     let mut loads = 0;
     loop {
@@ -77,7 +77,7 @@ fn aborted_transactions_are_read_without_waiting() {
     assert!(cold.load());
     assert_eq!(rig.log.aborted_transactions_without_waiting(0, 100).expect("no error").expect("in memory"), expected);
 
-    // After a restart the index is rebuilt from the batches, because the disk itself works.
+    // A corrupt transaction index fails the read, and a restart rebuilds the index from the batches.
     let index = rig.file_names(".txnindex").into_iter().find(|name| !rig.content(name).is_empty()).expect("one has it");
     rig.replace(&index, b"not an index");
     let error = rig.log.aborted_transactions(0, 100).expect_err("damaged");
@@ -106,7 +106,7 @@ fn aborted_transactions_are_found_anywhere_in_a_large_index() {
         assert_eq!(found(&rig, 2 * first + 1, 2 * first + 3).expect("read"), [first, first + 1]);
     }
 
-    // A fetch at the end does not read the start of the file.
+    // A lookup near the log end does not read the start of the index file, so it does not notice corruption there.
     let index = rig.file_names(".txnindex").remove(0);
     let mut content = rig.content(&index);
     content[0] ^= 1;
@@ -148,8 +148,8 @@ fn read_outside_the_page_cache(fs: RealFs) {
         let file = StdFile::open(path.join(entry.name)).expect("opened");
         rustix::fs::fadvise(&file, 0, None, Advice::DontNeed).expect("a hint is always taken");
     }
-    // File systems differ in whether they report what is in memory and follow the hint. The data
-    // read must be the same.
+    // Some file systems ignore `Advice::DontNeed` or do not support non-blocking reads, so the number of loads varies.
+    // Any data that the read returns must equal `expected`.
     let (loads, data) = read(&log, 150_000);
     match data {
         Some(data) => assert_eq!(data, expected),

@@ -1,4 +1,4 @@
-//! Compaction as seen from outside: what a reader gets before and after, and what a crash leaves.
+//! Black-box tests of compaction: what a reader sees before and after compaction, and after a crash.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -106,7 +106,7 @@ pub fn newest_of_each_key(log: &Log) -> BTreeMap<String, (Offset, String)> {
     records(log).into_iter().map(|(offset, key, value)| (key, (offset, value.unwrap_or_default()))).collect()
 }
 
-/// Ten rounds of writes to the same keys, some of which are deleted.
+/// Creates a log with ten rounds of writes to six keys. Some of the writes are tombstones.
 pub fn filled() -> Rig {
     let mut rig = Rig::new(compacted());
     for round in 0..10 {
@@ -137,13 +137,13 @@ fn the_newest_record_of_each_key_is_left_and_offsets_stay() {
     let newest_below = |key: &str| before.iter().rfind(|(offset, k, _)| *offset < active_base && k == key);
     let expected: usize = (0..6).filter_map(|key| newest_below(&format!("key {key}"))).count();
     assert_eq!(after.iter().filter(|(offset, ..)| *offset < active_base).count(), expected);
-    // A read at any offset, dropped or not, continues with the next record.
+    // A read at an offset that compaction has removed continues with the next remaining record.
     for offset in 0..end {
         let read = rig.log.read(offset, 1, Offset::MAX, true).expect("readable");
         let batch = RecordBatch::parse(read.chunks[0].clone()).expect("whole");
         assert!(batch.last_offset() >= offset);
     }
-    // The same after a restart, and after a kill when only the checkpoint is known.
+    // The records are unchanged after a clean restart, and also after a kill.
     rig.restart();
     assert_eq!(records(&rig.log), after);
     rig.log.restore_compacted_upto(active_base);
@@ -184,7 +184,7 @@ fn tombstones_and_obsolete_markers_are_removed_after_delete_retention_ms() {
     compact(&mut rig.log, NOW);
     assert!(has_tombstone(&rig.log));
     let later = |log: &mut Log, ms: i64| {
-        // The dirty part has to grow before the next pass starts.
+        // Append a record first, because a pass starts only if the log has uncompacted data.
         log.append_as_leader(keyed(&[("other", Some(&"x".repeat(400)))]), LeaderEpoch(0), NOW).expect("appended");
         flush_and_checkpoint(log);
         compact(log, WallTime(NOW.0 + ms));
@@ -248,8 +248,7 @@ fn more_keys_than_memory_take_several_passes() {
         assert_eq!(table(&rig.log), wanted);
     }
     assert!(passes > 5, "{passes}");
-    // Except in the active segment, which is not compacted, only the newest record of each key is
-    // left.
+    // Below `upto`, only the newest record of each key is left. The active segment is not compacted.
     let counted = records(&rig.log).iter().filter(|(offset, ..)| *offset < upto).count();
     assert!(counted <= 60, "{counted} records of 60 keys");
 }
@@ -274,7 +273,8 @@ fn compaction_keeps_the_last_sequences_of_a_producer() {
     compact(&mut rig.log, NOW);
     let producers_left = |log: &Log| read_all(log).iter().filter(|b| b.header().has_producer_id()).count();
     assert_eq!(producers_left(&rig.log), 15, "five batches of each, without records");
-    // A replica that copies the log detects a producer's duplicates, and so does this log without any snapshot.
+    // Duplicates are still detected by a replica that copies the compacted log, and by the log itself after it loses
+    // its producer snapshots.
     let mut replica = Rig::new(compacted());
     for batch in read_all(&rig.log) {
         replica.log.append_as_follower(batch.into_bytes(), NOW).expect("copied");
@@ -311,7 +311,8 @@ fn compaction_removes_aborted_data_below_the_last_stable_offset() {
     rig.append(data(2, 0, "key 1"), 0);
     rig.append(marker(1, 0, false), 0);
     rig.append(marker(2, 0, true), 0);
-    // The log remembers five batches of a producer, and keeps their headers.
+    // Compaction keeps the headers of a producer's last five batches. Append five more, so that the aborted batch is
+    // not among them.
     for sequence in 1..6 {
         rig.append(data(1, sequence, "committed key"), 0);
     }
@@ -325,8 +326,8 @@ fn compaction_removes_aborted_data_below_the_last_stable_offset() {
     assert!(keys.contains(&"committed key".to_owned()));
     let markers = |log: &Log| read_all(log).iter().filter(|b| b.is_control() && b.header().record_count > 0).count();
     assert_eq!(markers(&rig.log), 3, "their data was there in this pass");
-    // The aborted data is gone, so the next pass marks the transaction marker, and a day later it
-    // is removed.
+    // The aborted data is gone, so the next pass sets the delete horizon of the abort marker. A pass at least a day
+    // later removes the marker.
     for day in 1..6 {
         rig.append_keyed_rounds(3);
         flush_and_checkpoint(&mut rig.log);
@@ -348,8 +349,8 @@ fn compaction_removes_aborted_data_below_the_last_stable_offset() {
     assert!(plan.is_none_or(|plan| plan.upto <= open), "{plan:?}");
 }
 
-/// The abort marker is in a segment that is not compacted yet. The aborted record must not count as
-/// the newest of its key.
+/// An aborted record must not count as the newest record of its key, even if its abort marker is in a segment that is
+/// not compacted yet.
 #[test]
 fn an_aborted_record_does_not_replace_an_earlier_committed_one() {
     let mut rig = Rig::new(compacted());

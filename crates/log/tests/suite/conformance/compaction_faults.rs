@@ -1,4 +1,4 @@
-//! Interrupted compaction, and compaction at any moment of a log's life.
+//! Tests of interrupted compaction, and of compaction interleaved randomly with writes and restarts.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use raftsman_types::WallTime;
 use super::compaction::{DAY_MS, compact, compacted, filled, flush_and_checkpoint, keyed, limits, pass, table};
 use super::rig::{NOW, Rig};
 
-/// Compacts `filled`, with a fault after `skip` changes. Also returns whether the compaction
-/// succeeded.
+/// Compacts the log from `filled()`, injecting `fault` after `skip` disk operations. Returns the rig and whether the
+/// compaction succeeded.
 fn interrupted(skip: u64, fault: Fault) -> (Rig, bool) {
     let mut rig = filled();
     rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
@@ -55,7 +55,8 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
             for suffix in [".cleaned", ".swap", ".deleted"] {
                 assert_eq!(rig.file_names(suffix), Vec::<String>::new());
             }
-            // The power cut may have restored the file that limits a new log's recovery point.
+            // Checkpoint again before compacting, because the power cut may have restored the `recovery-point-cap`
+            // file.
             flush_and_checkpoint(&mut rig.log);
             compact(&mut rig.log, NOW);
             assert_eq!(table(&rig.log), wanted);
@@ -106,7 +107,7 @@ fn write() -> impl Strategy<Value = Write> {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 150, ..ProptestConfig::default() })]
 
-    /// Whenever the log is compacted, a reader of the whole log gets the same table.
+    /// Compaction at any moment leaves the newest value of every key unchanged.
     #[test]
     fn compaction_never_changes_what_a_reader_gets(writes in vec(write(), 1..150), keys in 4usize..40, segment_bytes in 300u64..1_500) {
         let mut rig = Rig::new(LogConfig { segment_bytes, ..compacted() });

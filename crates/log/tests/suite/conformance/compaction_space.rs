@@ -11,7 +11,8 @@ use super::rig::{NOW, Rig};
 
 const FREE_BYTES: u64 = 1_500;
 
-/// The first segment has the key "deleted" and is mostly live. The others are mostly obsolete.
+/// Creates a log on a nearly full disk. The first segment holds the value of the key "deleted" and mostly live records.
+/// The other segments hold mostly overwritten records.
 fn on_a_full_disk() -> Rig {
     let mut rig = Rig::new(LogConfig { segment_bytes: 4_000, index_interval_bytes: 1_000, ..compacted() });
     let value = "v".repeat(100);

@@ -1,5 +1,4 @@
-//! One test for each kind of corruption that the random test (`crate::corruption`) found, and what the log does about
-//! it.
+//! Regression tests for the kinds of corruption that the randomized test (`crate::corruption`) has found.
 
 use std::path::Path;
 
@@ -33,8 +32,8 @@ fn batch_bytes(rig: &Rig) -> u64 {
     rig.all()[0].size_in_bytes() as u64
 }
 
-/// A batch's offset is not covered by its CRC. If corruption raises one, the next batch seems wrong and the log seems
-/// to end above the recovery point. The rest must not be truncated as a torn tail.
+/// A batch's base offset is not covered by its CRC. If corruption raises a base offset, the next batch seems invalid
+/// and the log seems to end above the recovery point. Recovery must not truncate the following batches as a torn tail.
 #[test]
 fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     let mut rig = filled();
@@ -61,7 +60,7 @@ fn truncation_starts_at_the_invalid_batch() {
     rig.fs.kill();
     rig.open_again(false, 0);
     assert_eq!((rig.log.log_end_offset(), rig.all().len()), (4, 2));
-    // The same for a leader epoch that the log never had.
+    // Truncation also starts at a batch whose leader epoch was corrupted to an epoch that the log never had.
     let mut rig = Rig::new(raftsman_log::LogConfig::default());
     rig.append_batches(5, 2);
     flip(&rig, FIRST, at + 14, 1);
@@ -85,7 +84,7 @@ fn segments_after_one_with_extra_bytes_are_kept() {
 #[test]
 fn reads_never_return_a_corrupt_batch() {
     let size = batch_bytes(&filled());
-    // Every byte but the length field, because changing that affects the following batches.
+    // Corrupt each byte of the second batch in turn. Skip the length field, which would affect the following batches.
     for at in (0..size).filter(|at| !(8..12).contains(at)) {
         let mut rig = filled();
         flip(&rig, FIRST, size + at, 4);
@@ -198,7 +197,7 @@ fn a_lost_index_of_aborted_transactions_is_rebuilt() {
             assert_eq!(rig.content(name), content);
         }
     }
-    // After a crash, and after a truncation in the middle.
+    // The index is also rebuilt after a kill, and stays correct after a truncation in the middle of the log.
     let mut rig = with_transactions();
     rig.fs.kill();
     names.iter().for_each(|name| remove(&rig, name));
@@ -228,8 +227,8 @@ fn a_producer_snapshot_of_another_offset_is_ignored() {
     assert_eq!(again.duplicate_of, Some((19, 19)));
 }
 
-/// A follower of a compacted log receives batches after gaps. Its segments must still be
-/// contiguous, so that a lost end of a segment is noticed.
+/// A follower of a compacted log receives batches with offset gaps between them. Each of its segments must still begin
+/// where the previous segment ends, so that recovery can detect a segment that has lost its tail.
 #[test]
 fn a_followers_segments_are_contiguous_despite_gaps() {
     let follower = || {
@@ -256,8 +255,8 @@ fn a_followers_segments_are_contiguous_despite_gaps() {
     }
 }
 
-/// The file of leader epochs is written before any batch of a new epoch. After a kill, a follower's
-/// file is complete, too.
+/// A follower writes `leader-epoch-checkpoint` before the first batch of a new epoch, so the file is complete after a
+/// kill.
 #[test]
 fn a_followers_epoch_file_is_written_before_its_batches() {
     let mut rig = Rig::new(small_segments());
@@ -269,8 +268,8 @@ fn a_followers_epoch_file_is_written_before_its_batches() {
     assert_eq!((rig.log.log_end_offset(), rig.log.latest_epoch()), (4, Some(LeaderEpoch(5))));
 }
 
-/// Four batches of epoch 0 and four of epoch 1 in one segment, with one record each. The first
-/// `flushed` are flushed.
+/// Creates a segment with four batches of epoch 0 and four of epoch 1, with one record each. Only the first `flushed`
+/// batches are flushed.
 fn two_epochs(flushed: usize) -> Rig {
     let mut rig = Rig::new(raftsman_log::LogConfig::default());
     for i in 0..8 {
@@ -314,8 +313,8 @@ fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
     }
 }
 
-/// After a power cut the file may be older than the batches. Then all batches of an unknown epoch
-/// contradict it.
+/// After a power cut, `leader-epoch-checkpoint` may lack the newest epoch. All batches of that epoch then contradict
+/// the file, so recovery rebuilds the file instead of reporting corruption.
 #[test]
 fn an_outdated_epoch_file_is_rebuilt() {
     let mut rig = two_epochs(4);
@@ -328,8 +327,8 @@ fn an_outdated_epoch_file_is_rebuilt() {
     assert_eq!(rig.all().len(), 8);
 }
 
-/// A copied segment file with an impossible name, before data that is not flushed: the copy is
-/// removed, not the rest of the log.
+/// A segment file was copied to a name with a wrong base offset, in the unflushed part of the log. Recovery removes
+/// only the copy, and keeps the segments after it.
 #[test]
 fn a_misplaced_segment_copy_is_removed_alone() {
     for name_off_by in [-1, 1] {
@@ -347,7 +346,7 @@ fn a_misplaced_segment_copy_is_removed_alone() {
     }
 }
 
-/// Two segment files were swapped. Each batch is valid by itself and follows the previous one.
+/// The contents of two segment files were exchanged. Within each file, the batches are still valid and in order.
 #[test]
 fn swapped_segments_are_detected() {
     let mut rig = filled();
@@ -363,13 +362,13 @@ fn swapped_segments_are_detected() {
         let error = rig.try_open(false, recovery_point).expect_err("flushed batches are gone");
         assert!(matches!(error, LogError::CorruptBelowRecoveryPoint { offset, .. } if offset == base), "{error}");
     }
-    // Nothing was flushed, so the log is truncated where the corruption begins.
+    // If the recovery point is not above the corruption, the log is truncated where the corruption begins.
     rig.open_again(false, base);
     assert_eq!(rig.log.log_end_offset(), base);
 }
 
-/// A compacted segment covers the same offsets as those it replaces, and never replaces the active
-/// one.
+/// A valid `.swap` file covers the same offsets as the segments that it replaces, and never replaces the active
+/// segment. Recovery must discard any other `.swap` file.
 #[test]
 fn a_swap_file_must_end_where_another_segment_begins() {
     let mut rig = Rig::new(small_segments());
@@ -406,7 +405,7 @@ fn reads_report_a_file_truncated_while_the_log_is_open() {
     }
 }
 
-/// Recent appends are also in memory. A read from a sealed segment must still report corruption of its file.
+/// A read from a sealed segment must report corruption of the file, even if the tail cache could hold the batches.
 #[test]
 fn a_sealed_segment_is_read_from_its_file() {
     let mut rig = Rig::new(LogConfig { tail_cache_bytes: 1 << 20, ..small_segments() });

@@ -1,5 +1,5 @@
-//! Cuts the power at every single change of the disk, in turn. Flushed batches must survive, and
-//! nothing may appear that was never written.
+//! Simulates a power cut at each disk operation in turn. Flushed batches must survive, and the log must contain no
+//! batch that was never written.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,7 @@ fn script(rig: &mut Rig, ledger: &mut Ledger) -> Result<(), String> {
             if i % 3 == 2 {
                 rig.log.flush(NOW).map_err(text)?;
                 ledger.flushed();
-                // The directory's checkpoint is written before the log is notified.
+                // Like a broker, checkpoint the recovery point first and then notify the log.
                 ledger.recovery_point = rig.log.recovery_point();
                 rig.log.on_recovery_point_checkpointed(ledger.recovery_point).map_err(text)?;
             }
@@ -168,7 +168,7 @@ fn power_cut_while_creating_a_log() {
             } else {
                 fs.crash()
             }
-            // The recovery point of an earlier partition with the same name must have no effect.
+            // Pass a stale recovery point (500), as left by an earlier partition of the same name. It must be ignored.
             let (mut log, _) = super::rig::open(&fs, &small_segments(), false, 500).expect("opened");
             assert_eq!(log.log_end_offset(), 0, "after {skip} changes, {made:?}");
             log.append_as_leader(batch(1, 1), LeaderEpoch(0), NOW).expect("appended");
@@ -189,8 +189,7 @@ fn data_of_a_killed_process_counts_as_flushed_after_a_volume_sync() {
         assert!(recovery.rebuilt_indexes > 1, "{recovery:?}");
         assert_eq!(rig.log.flushed_offset(), 24);
         assert!(!rig.log.is_flushed(), "the rebuilt indexes still have to be synced");
-        // A power cut at any later moment, with all, half or none of the recovery's own changes on
-        // disk.
+        // A power cut at any step of the next flush loses no batch, however many of the recovery's writes are synced.
         rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
         let flushed = rig.log.flush(NOW);
         assert!(flushed.is_err() || rig.log.is_flushed());

@@ -1,7 +1,6 @@
-//! Cuts the power or kills the process at every single change of the disk while a log is in use,
-//! with compaction, retention, DeleteRecords, rolls, flushes and the directory's checkpoint files.
-//! The newest acknowledged record of each key must survive unless retention was due to remove it,
-//! and the checkpoint files must keep what was written to them.
+//! Simulates a power cut or a kill at each disk operation of a workload with compaction, retention, DeleteRecords,
+//! rolls, flushes and checkpoints. The newest acknowledged record of each key must survive unless retention was due to
+//! remove it. No completed write of a checkpoint file may be lost.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +44,7 @@ fn config() -> LogConfig {
     LogConfig { segment_bytes: 500, retention_ms: -1, ..compacted() }
 }
 
-/// Uses the log in every way and stops at the first error.
+/// Runs the workload of appends, flushes, compaction, retention and checkpoints. Stops at the first error.
 fn live(rig: &mut Rig, directory: &LogDirectory, promised: &mut Promised) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     for round in 0..5i64 {
@@ -68,7 +67,7 @@ fn live(rig: &mut Rig, directory: &LogDirectory, promised: &mut Promised) -> Res
         }
         for path in rig.log.take_due_deletions(WallTime(i64::MAX)) {
             match rig.fs.remove_file(&path) {
-                // Compaction and retention removed segments with the same base offset.
+                // A path can be listed twice if compaction and retention removed segments with the same base offset.
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
                 removed => removed.map_err(|error| text(&error))?,
             }
@@ -127,15 +126,15 @@ fn partition() -> TopicPartition {
     TopicPartition { topic: "t".into(), partition: 0 }
 }
 
-/// DeleteRecords: the log starts within a segment, which only the checkpoint file shows.
+/// Simulates DeleteRecords. The new log start offset lies within a segment, so only the checkpoint file records it.
 fn delete_records(rig: &mut Rig, promised: &mut Promised) -> Result<(), String> {
     let to = rig.log.log_start_offset() + 1;
     promised.may_be_gone_below = promised.may_be_gone_below.max(to);
     rig.log.advance_log_start_offset(to, NOW).map_err(|error| error.to_string())
 }
 
-/// `compact,delete`: retention removes the oldest segments even if they have the newest record of a
-/// key.
+/// Applies retention as with `cleanup.policy=compact,delete`. It removes the oldest segments even if they hold the
+/// newest record of a key.
 fn retain(rig: &mut Rig, promised: &mut Promised) -> Result<(), String> {
     let keep = LogConfig { retention_bytes: 300, ..config() };
     rig.log.set_config(keep);
@@ -191,7 +190,7 @@ fn verify(rig: &mut Rig, promised: &Promised, was_killed: bool, what: &str) {
         let newest = found.get(key).map(|(offset, _)| *offset);
         assert!(newest >= Some(*offset), "{what}: of {key} offset {offset} was acknowledged, {newest:?} is there");
     }
-    // The log stays usable: another compaction leaves the same table.
+    // The log stays usable: another compaction keeps the newest record of each key.
     super::compaction::flush_and_checkpoint(&mut rig.log);
     pass(&mut rig.log, limits(), NOW).expect("compacted");
     assert_eq!(newest_of_each_key(&rig.log), found, "{what}: compacted after it");

@@ -1,5 +1,5 @@
-//! Appends whose write is deferred to the next flush: readable immediately, and lost only if no
-//! flush has completed.
+//! Tests of appends whose write is deferred to the next flush. Such appends are readable immediately, and are durable
+//! once a flush has completed.
 
 use std::sync::Arc;
 
@@ -36,7 +36,8 @@ fn deferred_appends_are_readable_and_written_by_the_flush() {
     assert_eq!(rig.all(), all);
 }
 
-/// An acknowledgement that does not wait for a flush requires all earlier appends to be written.
+/// An append that is acknowledged without a flush must survive a kill, so all earlier deferred appends are written with
+/// it.
 #[test]
 fn an_immediate_write_includes_deferred_appends() {
     let mut rig = deferring();

@@ -158,7 +158,7 @@ fn a_corrupt_meta_properties_is_an_error() {
     .map(|text| text.as_bytes().to_vec())
     .into();
     broken.extend([vec![0; 90], vec![0xff; 10], Vec::new()]);
-    // Truncated anywhere before the node's id is complete.
+    // Add every prefix of a valid file that ends before the value of `node.id`.
     broken.extend((0..whole.find("3\n").expect("there")).map(|length| whole.as_bytes()[..length].to_vec()));
     for bytes in broken {
         put(&fs, "/data/meta.properties", &bytes);
@@ -224,7 +224,8 @@ fn deletion_is_atomic_and_continues_after_a_crash() {
     fs.crash();
     let dir = directory(&fs);
     assert_eq!(dir.retired_partitions().expect("listed"), std::slice::from_ref(&retired));
-    // Removes a few files at a time, and the directory with the last ones.
+    // With a limit of 1, each call of `remove_retired` removes one file. The call that removes the last file also
+    // removes the directory and returns true.
     let files = fs.list(&retired).expect("listed").len();
     assert!(files > 1, "{files}");
     for left in (0..files).rev() {
@@ -299,7 +300,8 @@ fn an_invalid_topic_id_is_reported() {
         let error = open(&fs, &LogConfig::default(), true, 0).expect_err(broken);
         assert!(error.to_string().contains("partition.metadata"), "{error}");
     }
-    // A power cut may leave a file that was never synced empty or filled with zeros. It has no id.
+    // A power cut may leave an unsynced `partition.metadata` empty or filled with zeros. Such a file is treated as
+    // having no topic id.
     for lost in ["", "\0\0\0"] {
         put(&fs, "/data/t-0/partition.metadata", lost.as_bytes());
         let (log, _) = open(&fs, &LogConfig::default(), true, 0).expect("adopted");
@@ -333,7 +335,7 @@ fn one_sync_of_the_volume_flushes_many_logs() {
     }
 }
 
-/// Logs with three records each, and their flush tickets.
+/// Creates `count` logs with three records each, and begins a flush of each log.
 fn unflushed(fs: &MemoryFs, dir: &LogDirectory, count: i32) -> (Vec<Log>, Vec<FlushTicket>) {
     let mut logs: Vec<Log> = (0..count).map(|i| make_log(fs, dir, "many", i, TOPIC_ID)).collect();
     for log in &mut logs {
@@ -343,7 +345,7 @@ fn unflushed(fs: &MemoryFs, dir: &LogDirectory, count: i32) -> (Vec<Log>, Vec<Fl
     (logs, tickets)
 }
 
-/// The end offset of each log after a power cut.
+/// Simulates a power cut, reopens the logs and returns their end offsets.
 fn ends_after_crash(fs: &MemoryFs) -> Vec<Offset> {
     fs.crash();
     let opened = |found: PartitionDirectory| {
@@ -402,8 +404,8 @@ fn a_volume_sync_does_not_hide_an_earlier_failed_sync() {
     assert_eq!(flushed, [None, Some(3)]);
 }
 
-/// Several logs that are synced one by one start their write-back together. Errors of that
-/// write-back must not be lost.
+/// `begin_syncs` starts the writes of several logs before each log is synced individually. A write error from that
+/// first step must still fail the log's sync.
 #[test]
 fn a_started_flush_keeps_its_write_errors() {
     let fs = MemoryFs::new();
@@ -431,8 +433,7 @@ fn a_started_flush_keeps_its_write_errors() {
     }
 }
 
-/// A flush writes deferred appends. If one log has no disk space for them, the others are flushed
-/// nevertheless.
+/// If one log has no disk space for its deferred appends, the other logs in the same flush are still flushed.
 #[test]
 fn a_full_disk_for_one_log_does_not_block_the_flush_of_others() {
     let fs = MemoryFs::new();

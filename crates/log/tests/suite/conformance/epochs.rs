@@ -58,7 +58,7 @@ fn an_epoch_removed_at_the_end_is_gone_for_good_when_records_follow() {
     rig.replace("leader-epoch-checkpoint", b"0\n2\n0 0\n3 2\n");
     rig.open_again(true, 2);
     rig.log.truncate_to(2).expect("truncated");
-    // The truncation did not write the file, the next append does.
+    // The truncation does not rewrite `leader-epoch-checkpoint`. The next append rewrites it.
     assert_eq!(rig.content("leader-epoch-checkpoint"), b"0\n2\n0 0\n3 2\n");
     rig.append(batch(1, 0), 0);
     assert_eq!(rig.content("leader-epoch-checkpoint"), b"0\n1\n0 0\n");
@@ -102,8 +102,8 @@ fn the_file_is_rebuilt_when_it_is_lost_or_broken() {
     }
 }
 
-/// Truncates a follower as in KIP-595: it sends its end offset and last epoch, the leader reports where that epoch ends
-/// in its own log, and the follower truncates and asks again.
+/// Truncates a follower as in KIP-595, and returns the number of truncations. In each round, the leader reports where
+/// the follower's last epoch ends in the leader's log, and the follower truncates if it has diverged.
 fn converge(leader: &Rig, follower: &mut Rig) -> usize {
     for round in 0.. {
         assert!(round < 20, "the loop must end");
@@ -121,8 +121,8 @@ fn converge(leader: &Rig, follower: &mut Rig) -> usize {
     unreachable!()
 }
 
-/// Ways in which two logs can diverge: the leader's batches per epoch, the follower's, and the
-/// offset up to which they agree.
+/// Each `Shape` lists the leader's `(epoch, batch count)` pairs, the follower's pairs, and the offset up to which the
+/// two logs agree.
 #[test]
 fn diverged_logs_find_their_common_point_whatever_the_shape() {
     type Shape = (&'static [(i32, usize)], &'static [(i32, usize)], Offset);
@@ -185,8 +185,8 @@ fn a_torn_epoch_file_is_rebuilt() {
     assert_eq!(rig.all().len(), 2);
 }
 
-/// An epoch starts before a gap that precedes its first batch. Otherwise the previous epoch would include the gap, and
-/// a former leader would keep its uncommitted records there.
+/// If an offset gap precedes the first batch of an epoch, the epoch starts at the beginning of the gap. Otherwise the
+/// previous epoch would include the gap, and a former leader would keep its uncommitted records at those offsets.
 #[test]
 fn an_epoch_starts_before_a_compaction_gap() {
     let mut rig = Rig::new(LogConfig::default());

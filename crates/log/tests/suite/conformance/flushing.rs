@@ -1,4 +1,4 @@
-//! Flushes run in parallel with the log and must still guarantee what they report.
+//! Tests of flushes that run concurrently with appends and truncations. An offset reported as flushed must be durable.
 
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{LogConfig, LogError};

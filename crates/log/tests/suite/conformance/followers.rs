@@ -24,7 +24,7 @@ fn batches_must_continue_the_log() {
 
 #[test]
 fn compacted_logs_may_have_gaps() {
-    // This does not depend on the current policy, because the log may have been compacted before.
+    // Gaps are accepted whatever `cleanup.policy` is now, because the log may have been compacted in the past.
     let mut rig = Rig::new(LogConfig::default());
     rig.log.append_as_follower(stored_batch(1, 2, 0), NOW).expect("copied");
     rig.log.append_as_follower(stored_batch(1, 7, 0), NOW).expect("copied");
@@ -60,12 +60,12 @@ fn an_empty_log_that_starts_within_a_batch_accepts_the_whole_batch() {
     assert_eq!((rig.log.log_start_offset(), rig.log.log_end_offset()), (102, 105));
     assert_eq!(rig.log.read(102, 1_000, Offset::MAX, true).expect("readable").next_offset, 105);
     assert!(rig.log.read(101, 1_000, Offset::MAX, true).is_err());
-    // Only an empty log accepts such a batch.
+    // A log that is not empty rejects a batch that begins below its end offset.
     assert!(rig.log.append_as_follower(stored_batch(5, 103, 3), NOW).is_err());
 }
 
-/// A compacted leader's batches have gaps. A log truncated within a gap ends after its last batch,
-/// also after a restart.
+/// The batches of a compacted log have offset gaps. After a truncation to an offset within a gap, the log ends at the
+/// last batch before the gap, even after a restart.
 #[test]
 fn a_truncation_within_a_gap_ends_the_log_at_the_last_batch() {
     for clean in [true, false] {

@@ -38,8 +38,8 @@ fn identity() -> MetaProperties {
     }
 }
 
-/// A killed node. Its log has six records, the last two only in the journal, and the checkpoint
-/// files are those of an earlier topic of the same name.
+/// Creates the files of a crashed node. Its log has six records, of which the last two are only in the journal. The
+/// checkpoint files hold stale offsets from an earlier topic of the same name.
 fn killed() -> Rig {
     let mut rig = Rig::deferring(small_segments());
     let files = directory(&rig.fs);

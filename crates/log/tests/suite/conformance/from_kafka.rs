@@ -1,4 +1,4 @@
-//! Files as Kafka leaves them after a clean stop and after a kill.
+//! Tests of opening the files that Kafka leaves after a clean shutdown or a kill.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ fn kafkas_rig(config: LogConfig) -> Rig {
     rig
 }
 
-/// A segment with batches of one record each, all with the same key.
+/// Writes a segment with one single-record batch per offset, all with the same key. Returns the file's content.
 fn put_segment(rig: &Rig, base_offset: Offset, offsets: impl IntoIterator<Item = Offset>) -> Vec<u8> {
     let batch = |offset| {
         let mut builder = BatchBuilder::new(Compression::None);
@@ -41,7 +41,8 @@ fn offsets(rig: &Rig) -> Vec<Offset> {
     rig.all().iter().flat_map(|batch| batch.records()).map(|record| record.unwrap().offset).collect()
 }
 
-/// Followers and the cleaner append several batches in one write.
+/// Kafka's followers and log cleaner append several batches in one write. The index entry then has the last batch's
+/// offset but the first batch's position.
 #[test]
 fn an_index_entry_may_have_the_position_of_an_earlier_batch() {
     let mut rig = kafkas_rig(LogConfig::default());

@@ -8,10 +8,10 @@ use raftsman_types::LeaderEpoch;
 
 use super::rig::{DIRECTORY, NOW, Rig, batch, producer_batch, small_segments};
 
-/// Limits the disk to every possible size while the log rolls and writes indexes and snapshots.
+/// Varies the free disk space, so that the disk fills up during appends, rolls, index writes and snapshots.
 #[test]
 fn a_log_stays_valid_wherever_the_disk_becomes_full() {
-    // Segments with preallocation ask for more space and continue without it.
+    // Half of the runs use preallocation. A failed preallocation must not prevent appends.
     for (space, preallocate) in (0..4_000).step_by(13).map(|space| (space, space % 2 == 0)) {
         let mut rig = Rig::new(LogConfig { preallocate, ..small_segments() });
         let used = used_bytes(&rig);
@@ -57,7 +57,7 @@ fn retention_makes_space_on_a_full_disk() {
     let segments = rig.log.segment_count();
     let later = raftsman_types::WallTime(NOW.0 + 1_000_000);
     let deleted = rig.log.delete_old_segments(end, later).expect("deleting needs no disk space");
-    // Only a new active segment would have needed disk space.
+    // The expired active segment is kept, because replacing it would need disk space.
     assert_eq!((deleted.segments, rig.log.segment_count()), (segments - 1, 1));
     assert!(rig.log.offline_error().is_none());
     rig.fs.set_capacity(None);
@@ -98,7 +98,7 @@ fn a_segment_can_start_without_preallocated_space() {
         assert!(appended < 100, "the disk never fills");
     }
     assert!(rig.log.segment_count() > 1 && rig.log.offline_error().is_none());
-    // The segment used all the space: a failed preallocation was released.
+    // The appends could use all free space, so the space reserved by the failed preallocation was released.
     let unused = free(&rig);
     assert!(unused < 80, "{unused} bytes are enough for another batch");
     assert_eq!(used + tight - unused, used_bytes(&rig));

@@ -1,4 +1,4 @@
-//! Indexes are caches: whatever happens to their files, lookups return the same.
+//! Indexes are only caches: lookups must return the same results even if the index files are corrupt or missing.
 
 use raftsman_types::Offset;
 
@@ -64,7 +64,8 @@ fn corrupt_indexes_are_detected_and_rebuilt() {
     ];
     for name in &names {
         for (what, corruption) in &corruptions {
-            // A time index truncated at an entry cannot be told from a valid one.
+            // Skip the empty time index: a time index truncated at an entry boundary is indistinguishable from a valid
+            // index.
             if *what == "empty" && name.ends_with(".timeindex") {
                 continue;
             }
@@ -78,7 +79,7 @@ fn corrupt_indexes_are_detected_and_rebuilt() {
             }
             rig.open_again(true, rig.log.recovery_point());
             assert!(lookup_results(&rig) == expected, "{name} {what}");
-            // The second start must find valid indexes.
+            // The rebuilt indexes were saved, so the next restart rebuilds nothing.
             let rebuilt = rig.restart();
             assert_eq!(rebuilt.rebuilt_indexes, 0, "{name} {what}");
             assert!(lookup_results(&rig) == expected, "{name} {what}, later");

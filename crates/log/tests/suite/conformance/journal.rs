@@ -1,5 +1,5 @@
-//! Flushes through the journal, with a fault at every change of the disk. What was flushed must
-//! survive, and a replay must not bring back what was removed.
+//! Tests of flushes through the journal, with a fault injected at each disk operation in turn. Flushed records must
+//! survive, and a journal replay must not restore removed records.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -17,7 +17,7 @@ use super::rig::{NOW, TOPIC_ID, read_all};
 
 const DATA: &str = "/data";
 const JOURNAL_BYTES: u64 = 128 << 10;
-/// Every other record has this key, so that compaction has something to remove.
+/// Every second record has this key, so that compaction has something to remove.
 const REPEATED_KEY: &str = "repeated";
 
 type Outcome = Result<(), Box<dyn std::error::Error>>;
@@ -42,7 +42,8 @@ struct World {
 }
 
 fn open_log(files: &LogDirectory, partition: i32, recovery_point: Offset) -> Result<Log, LogError> {
-    // One log gives its batches to the journal from the tail cache, the other from its segment.
+    // Partition 0 has no tail cache and partition 1 has one, so that the journal gets batches from both a segment and a
+    // tail cache.
     let config = LogConfig { segment_bytes: 900, tail_cache_bytes: partition as usize * 4096, ..compacted() };
     let (fs, path) = (Arc::clone(files.file_system()), files.partition_path("t", partition));
     let (mut log, _) = Log::open(fs, path, TOPIC_ID, config, false, recovery_point, NOW)?;
@@ -79,7 +80,8 @@ fn journal_files(fs: &MemoryFs) -> Vec<PathBuf> {
     names.filter(|name| name.starts_with("raftsman-journal-")).map(|name| Path::new(DATA).join(name)).collect()
 }
 
-/// Whether Kafka and releases without a journal accept the directory.
+/// Whether `meta.properties` has a plain `version=1`, without the `+journal` suffix. Only then do Kafka and releases
+/// without a journal accept the directory.
 fn has_known_version(fs: &MemoryFs) -> bool {
     content(fs, Path::new("/data/meta.properties")).starts_with(b"version=1\n")
 }
@@ -100,7 +102,7 @@ impl World {
         World { fs, files, replicas, records: 0, journalled_flushes: 0 }
     }
 
-    /// Each log has one record in its segment, and three more in three frames of the journal.
+    /// Creates two logs. Each has one record in its segment file, and three more records in three journal frames.
     fn journalled() -> World {
         let mut world = World::new();
         world.turn().and_then(|()| world.produce(4)).expect("nothing fails");
@@ -124,7 +126,7 @@ impl World {
         (0..rounds).try_for_each(|_| self.append().and_then(|()| self.flush_around(|_| Ok(()))))
     }
 
-    /// One group commit, with the step `between` run between its beginning and its write.
+    /// Runs one group commit. The step `between` runs after the flushes begin and before the journal is written.
     fn flush_around(&mut self, between: Step) -> Outcome {
         let tickets: Vec<_> = self.replicas.iter_mut().map(|replica| replica.log.begin_group_flush()).collect();
         between(self)?;
@@ -152,7 +154,7 @@ impl World {
         Ok(self.files.journal().release()?)
     }
 
-    /// Truncates the first log, also to an offset below its start.
+    /// Truncates the first log to `offset`, which may be below the log start offset.
     fn cut(&mut self, offset: Offset) -> Outcome {
         let replica = &mut self.replicas[0];
         let before = replica.flushed.clone();
@@ -184,7 +186,7 @@ impl World {
         Ok(())
     }
 
-    /// Runs all steps, and continues after a failure, as a broker does when the disk was full.
+    /// Runs all steps and returns how many failed. Continues after a failure, as a broker does on a full disk.
     fn live(&mut self) -> usize {
         let steps: [Step; 20] = [
             |world| world.produce(1),
@@ -192,7 +194,8 @@ impl World {
             |world| world.produce(5),
             |world| world.cut_last(3),
             |world| world.produce(1),
-            // Only the newer file will say that the older one's entries are revoked.
+            // Rotate the journal without releasing the older file. The following truncation then revokes entries of the
+            // older file, but is recorded only in the newer file.
             |world| Ok(world.files.journal().turn(JOURNAL_BYTES).map(drop)?),
             |world| world.append().and_then(|()| world.flush_around(|world| world.cut_last(2))),
             |world| world.produce(2),
@@ -204,7 +207,7 @@ impl World {
             World::delete_records,
             |world| world.produce(3),
             |world| world.cut(0).map(|()| world.replicas[0].flushed = 0..0),
-            // More records than fit into one journal file.
+            // Produce more records than fit into one journal file.
             |world| world.produce(15),
             World::turn,
             World::turn,
@@ -213,7 +216,8 @@ impl World {
         steps.into_iter().filter(|step| step(self).is_err()).count()
     }
 
-    /// Opens the logs after a crash, whose first replay is interrupted as well.
+    /// Reopens the logs after a crash and checks their records. The first journal replay is itself interrupted by a
+    /// power cut after `replay_changes` disk operations.
     fn verify(self, replay_changes: u64, what: &str) {
         let World { fs, files, replicas, .. } = self;
         drop(files);

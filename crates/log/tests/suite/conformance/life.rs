@@ -1,7 +1,6 @@
-//! Compares a log with a plain list of its appends over random sequences of operations: all codecs,
-//! idempotent and transactional producers, truncation, rolls, recovery, DeleteRecords, retention,
-//! compaction, and followers that take over. The sequences are the same in each run; set
-//! `RAFTSMAN_LIFE_SEED` for others.
+//! A model test that compares a log with a plain list of its appends over random sequences of operations. It covers all
+//! codecs, idempotent and transactional producers, truncation, rolls, recovery, DeleteRecords, retention, compaction,
+//! and failover to a follower. The sequences are the same in each run unless `RAFTSMAN_LIFE_SEED` is set.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -27,8 +26,8 @@ const CODECS: [Compression; 5] =
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// Producers 0 to 2 are idempotent, 3 and 4 transactional, and 5 and above stand for none.
-    /// Appends one record for each key.
+    /// Appends one record for each key. Producers 0 to 2 are idempotent, and 3 and 4 are transactional. A `producer` of
+    /// 5 or more means that the batch has no producer id.
     Append {
         producer: i64,
         codec: usize,
@@ -60,14 +59,14 @@ enum Step {
         keys: usize,
     },
     Later,
-    /// A clean restart, which finds one of the producer snapshots corrupt.
+    /// A clean restart. The producer snapshot with the index `corrupt`, if it exists, is corrupted first.
     Restart {
         corrupt: usize,
     },
     Die {
         survival: u8,
     },
-    /// A new replica copies the log and takes its place.
+    /// A new replica copies the log, and the test continues with that replica.
     TakeOver,
 }
 
@@ -95,7 +94,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 type Value = Option<Vec<u8>>;
 
-/// One append. The list has the order of the log.
+/// One append in the model. `Model::appended` lists the appends in log order.
 #[derive(Debug, Clone)]
 struct Appended {
     first: Offset,
@@ -116,7 +115,7 @@ struct Model {
     checkpointed: Offset,
     /// Below this offset, only the newest record of each key is sure to exist.
     compacted: Offset,
-    /// Nothing below this offset is truncated, because it was committed when the log was compacted.
+    /// The test never truncates below this offset, because compaction has treated the records below it as committed.
     committed_upto: Offset,
     now: i64,
 }
@@ -146,8 +145,9 @@ impl Model {
         self.of_producer(producer).rev().take_while(|appended| appended.ends.is_none())
     }
 
-    /// The range of valid last stable offsets. An open transaction's deleted records may or may not hold the offset
-    /// back, but a transaction whose records are all deleted is closed.
+    /// Returns the range in which the last stable offset may lie. If only some records of an open transaction were
+    /// deleted, the log may count the transaction as starting at a deleted batch or at its first remaining batch. If
+    /// all its records were deleted, the transaction counts as closed.
     fn last_stable_offset(&self) -> RangeInclusive<Offset> {
         let readable = |producer| self.open_batches(producer).filter(|batch| batch.last >= self.start).last();
         let open = TRANSACTIONAL.filter_map(|producer| {
@@ -172,13 +172,13 @@ impl Model {
             && end.is_some_and(|end| end.ends == Some(false))
     }
 
-    /// What a reader of committed records may get if `stable` is the last stable offset.
+    /// Returns the records that a `read_committed` consumer may get if `stable` is the last stable offset.
     fn committed(&self, stable: Offset) -> impl Iterator<Item = (Offset, &(Vec<u8>, Value))> {
         let stays = move |appended: &&Appended| appended.last < stable && !self.is_aborted(appended);
         self.appended.iter().filter(stays).flat_map(|appended| (appended.first..).zip(&appended.records))
     }
 
-    /// The table of a reader that keeps the newest committed value of each key.
+    /// Returns the newest committed value of each key.
     fn table(&self, stable: Offset) -> BTreeMap<Vec<u8>, Vec<u8>> {
         let readable = self.committed(stable).filter(|(offset, _)| *offset >= self.start);
         fold(readable.map(|(_, (key, value))| (key.clone(), value.clone())))
@@ -195,7 +195,7 @@ fn fold(records: impl Iterator<Item = (Vec<u8>, Value)>) -> BTreeMap<Vec<u8>, Ve
     })
 }
 
-/// Every record that a reader of committed records gets, with its offset.
+/// Returns every record that a `read_committed` consumer gets from the log, with its offset.
 fn committed_in(rig: &Rig) -> Vec<(Offset, (Vec<u8>, Value))> {
     let log = &rig.log;
     let aborted = log.aborted_transactions(log.log_start_offset(), log.log_end_offset()).expect("readable");
@@ -239,8 +239,8 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
         Step::Repeat { producer } => repeat(rig, model, *producer),
         Step::End { producer, commit } => end(rig, model, *producer, *commit),
         Step::Truncate { percent } => {
-            // The range includes transaction markers, which determine what compaction was allowed
-            // to drop.
+            // Never truncate below `committed_upto`: compaction has dropped records based on the transaction markers
+            // there.
             let floor = model.committed_upto.max(model.start);
             let offset = floor + (model.end - floor) * i64::from(*percent) / 100;
             let end = rig.log.truncate_to(offset).expect("truncated");
@@ -318,8 +318,8 @@ fn note(model: &mut Model, info: AppendInfo, producer: i64, ends: Option<bool>, 
     model.end = last + 1;
 }
 
-/// Ends a producer's transaction. Coordinators also write markers to partitions in which the transaction has no
-/// records.
+/// Writes a producer's transaction marker. The transaction may have no records in this log, as can happen with a real
+/// coordinator.
 fn end(rig: &mut Rig, model: &mut Model, producer: i64, committed: bool) {
     let bumps_epoch = producer == BUMPS_EPOCH;
     let marker = TransactionMarker {

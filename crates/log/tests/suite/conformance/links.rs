@@ -1,4 +1,4 @@
-//! Partitions and segments that were moved to another disk and linked back.
+//! Tests of partition directories and files that were moved to another disk and replaced by symbolic links.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -20,7 +20,8 @@ fn open(directory: &LogDirectory, is_clean: bool) -> Result<Log, LogError> {
     Ok(Log::open(fs, path, TOPIC_ID, small_segments(), is_clean, 0, NOW)?.0)
 }
 
-/// A directory with a log of 20 batches in which `name` is a link, and the target of that link.
+/// Creates a log directory with a log of 20 batches, and replaces the path `name` by a symbolic link. The returned path
+/// is the link's target.
 fn linked(name: &str) -> (TempDir, LogDirectory, PathBuf) {
     let root = tempfile::tempdir().unwrap();
     let directory = LogDirectory::open(Arc::new(RealFs::new()), root.path().join("logs")).unwrap();

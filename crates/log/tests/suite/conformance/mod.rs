@@ -1,4 +1,4 @@
-//! Tests the log through its public interface, on a file system that forgets what was not synced.
+//! Tests the log through its public interface, mostly on `MemoryFs`, which loses unsynced data in a simulated crash.
 
 mod checkpoint_changes;
 mod cold_reads;

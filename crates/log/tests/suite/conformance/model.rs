@@ -68,8 +68,8 @@ struct Model {
     end: Offset,
     flushed: Offset,
     epoch: i32,
-    /// The entry in the directory's checkpoint file. Often outdated, because it is written only now
-    /// and then.
+    /// The recovery point in the checkpoint file. It is often outdated, because only `Step::Checkpoint` and
+    /// `Step::Restart` update it.
     checkpointed: Offset,
     /// A running flush; any other operation may happen before it completes.
     ticket: Option<FlushTicket>,
@@ -109,7 +109,7 @@ fn check(rig: &Rig, model: &Model) {
         let next = model.batches[i..].iter().find(|later| later.header().partition_leader_epoch > epoch);
         let end = next.map_or(model.end, RecordBatch::base_offset);
         assert_eq!(log.end_offset_for(epoch), Some((epoch, end)), "end of epoch {epoch}");
-        // A batch that reaches the limit is not returned, not even as the first one.
+        // A batch that contains the read's upper offset limit is not returned, even if it is the read's first batch.
         let below = log.read(offset, 10_000, batch.last_offset(), true).expect("readable");
         assert!(below.is_empty() && below.next_offset == offset);
     }
@@ -146,7 +146,8 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step, seed: i64) {
             let end = rig.log.truncate_to(offset).expect("truncated");
             model.truncate(offset);
             if model.batches.is_empty() {
-                // The log may have started within the removed batch, or nothing was removed.
+                // The log is empty now. Take its end from the log itself, because the start offset may have been inside
+                // a removed batch.
                 assert!(end <= offset);
                 model.end = end;
                 model.start = model.start.min(end);
@@ -269,8 +270,8 @@ fn forget_past(model: &mut Model, end: Offset) {
     model.end = model.batches.last().map_or(end, |last| last.header().next_offset());
 }
 
-/// Restores the log start offset like a broker after a restart, because segments have only their
-/// base offsets. Does nothing if the checkpointed start is after the remaining end.
+/// Restores the log start offset as a broker does after a restart, because the segment files record only their base
+/// offsets. The start offset is capped at the recovered log end.
 fn restore_start(rig: &mut Rig, model: &mut Model) {
     let start = model.start.min(rig.log.log_end_offset());
     rig.log.advance_log_start_offset(start, NOW).expect("advanced");

@@ -1,6 +1,6 @@
-//! Every step of a change fails for lack of disk space or file descriptors, or because of a rename.
-//! The change is either postponed and repeated, or the log is offline until it is opened again. A
-//! partial change is never taken for a complete one.
+//! Makes each step of a log operation fail in turn, through a full disk, a lack of file descriptors or a failed rename.
+//! Either the operation can be retried, or the log is offline until it is reopened. A partly applied operation must
+//! never count as complete.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -37,7 +37,7 @@ fn seen(rig: &Rig, keyed: bool) -> Seen {
         start,
         end,
         epochs: (0..5).map(|epoch| rig.log.known_end_offset_for(LeaderEpoch(epoch))).collect(),
-        // After compaction only the table is compared.
+        // For a compacted log, only `table` (the newest value of each key) is compared, not the batches.
         batches: if keyed { Vec::new() } else { batches.iter().map(content).collect() },
         aborted: if keyed { Vec::new() } else { rig.log.aborted_transactions(start, end).expect("readable") },
         producers: rig.log.producer_count(),
@@ -45,8 +45,8 @@ fn seen(rig: &Rig, keyed: bool) -> Seen {
     }
 }
 
-/// Several segments with three epochs, an aborted transaction and an idempotent producer.
-/// Everything but the last batches is flushed.
+/// Fills the log with several segments, three epochs, an aborted transaction and an idempotent producer. All but the
+/// last four batches are flushed.
 fn filled(mut rig: Rig) -> Rig {
     rig.append_batches(4, 2);
     rig.append(transactional_batch(3, 0), 0);
@@ -90,7 +90,7 @@ struct Change {
 }
 
 impl Change {
-    /// Whether the change removes whole segments, one file after the other, or truncates one.
+    /// Whether the change is a truncation or a reset of the log.
     fn is_cut(&self) -> bool {
         ["cut", "reset"].iter().any(|what| self.name.starts_with(what))
     }
@@ -159,7 +159,7 @@ fn changes() -> Vec<Change> {
 #[derive(Debug, Clone, Copy)]
 enum Strike {
     Fault(FaultTarget, Fault),
-    /// After this many files no more can be opened.
+    /// Opening a file fails with `EMFILE` after `skip` successful opens.
     NoFile,
 }
 
@@ -232,7 +232,7 @@ fn sweep(change: &Change, strike: Strike) -> Tally {
                 act(&mut rig).unwrap_or_else(|error| panic!("{what}: {error}"));
                 let now = seen(&rig, *is_keyed);
                 if was_offline && now != after {
-                    // The deferred appends were only in memory.
+                    // The restart may have lost deferred appends, which were only in memory.
                     assert!(rig.defers && now.end >= recovery_point.min(after.end), "{what}: {now:?}");
                     assert!(after.batches.starts_with(&now.batches), "{what}: {now:?}");
                 } else {
@@ -245,7 +245,7 @@ fn sweep(change: &Change, strike: Strike) -> Tally {
     tally
 }
 
-/// Writes and flushes. The result must survive the end of the process and a power cut.
+/// Checks that the log is still usable: a new append is flushed, and must survive a kill and a power cut.
 fn goes_on(rig: &mut Rig, is_keyed: bool, what: &str) {
     let key = keyed(&[("key of later", Some("value"))]);
     rig.append(key, 3);
@@ -266,7 +266,7 @@ fn goes_on(rig: &mut Rig, is_keyed: bool, what: &str) {
         rig.open_again(false, recovery_point);
         rig.log.advance_log_start_offset(last.start, NOW).expect("as its checkpoint says");
         let found = seen(rig, is_keyed);
-        // Producers that have batches only below the start may be forgotten.
+        // A restart may forget producers whose batches are all below the log start offset.
         assert_eq!(Seen { producers: last.producers, ..found.clone() }, last, "{what}, power cut: {power_cut}");
         assert!(found.producers <= last.producers, "{what}");
     }
@@ -279,7 +279,7 @@ fn goes_on(rig: &mut Rig, is_keyed: bool, what: &str) {
 fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let full = ErrorKind::StorageFull;
-        // After a failed sync the content of the disk is unknown.
+        // These faults include failed syncs, which may take the log offline because the disk's content is then unknown.
         let any = sweep(&change, Strike::Fault(FaultTarget::AnyChange, Fault::Error(full)));
         assert!(any.put_off + any.offline + any.through > 0, "{}: {any:?}", change.name);
         let once = sweep(&change, Strike::Fault(FaultTarget::Write, Fault::Error(full)));
@@ -287,13 +287,13 @@ fn a_change_on_a_full_disk_is_retried_or_takes_the_log_offline() {
         for tally in [&once, &lasting] {
             assert!(tally.put_off + tally.through > 0, "{}: {tally:?}", change.name);
         }
-        // These changes remove whole segments, one file after the other.
+        // Only changes that remove several segments, one file at a time, can fail halfway and take the log offline.
         let goes_far_back = ["cut far back", "cut all"].contains(&change.name) || change.name.starts_with("reset");
         assert_eq!(once.offline > 0, goes_far_back, "{}: {once:?}", change.name);
     }
 }
 
-/// Renames fail but removals still work, so the log could wrongly remove a compacted segment that is the only copy of
+/// In this test renames fail but removals work. The log must not remove a compacted segment that is the only copy of
 /// its records.
 #[test]
 fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
@@ -314,7 +314,8 @@ fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
 fn a_change_without_file_descriptors_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let tally = sweep(&change, Strike::NoFile);
-        // `reserve_files` prevents this where the number of open files is limited.
+        // A truncation or reset can run out of file descriptors halfway and take the log offline. With `BoundedFs`,
+        // which this test does not use, `reserve_files` prevents that.
         assert_eq!(tally.offline > 0, change.is_cut(), "{}: {tally:?}", change.name);
     }
 }

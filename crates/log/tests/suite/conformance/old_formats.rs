@@ -15,7 +15,7 @@ use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, read_all, small_segments, stored
 const WRITTEN: WallTime = WallTime(5_000);
 const END: Offset = 24;
 
-/// Old messages with these offsets, in one wrapper if they are compressed.
+/// Encodes messages of format 0 or 1 with these offsets. Compressed messages share one wrapper message.
 pub fn old(format: LegacyFormat, codec: Compression, offsets: std::ops::Range<Offset>) -> Vec<u8> {
     let mut builder = BatchBuilder::new(codec);
     for offset in offsets.clone() {
@@ -30,7 +30,8 @@ fn name(base_offset: Offset) -> String {
     format!("{base_offset:020}.log")
 }
 
-/// Format 0 with a gap at its end, format 1, and a segment that goes on with format 2.
+/// Creates three segments: one of format 0 with an offset gap at its end, one of format 1, and one that begins with
+/// format 1 and continues with format 2.
 fn old_log() -> Rig {
     use {Compression::*, LegacyFormat::*};
     let rig = Rig::new(LogConfig { retention_ms: 1_000, ..small_segments() });
@@ -42,11 +43,12 @@ fn old_log() -> Rig {
         &name(16),
         &[old(V1, None, 16..20), stored_batch(2, 20, 6).into(), stored_batch(2, 22, 7).into()].concat(),
     );
-    // The entries fit the batches of format 2, so only the first message shows the old format.
+    // The index entries match the format 2 batches, so only the segment's first message reveals that it needs
+    // conversion.
     let position = (rig.content(&name(16)).len() - stored_batch(2, 22, 7).len()) as u32;
     rig.replace("00000000000000000016.index", &[7, position].map(u32::to_be_bytes).concat());
     rig.replace("00000000000000000016.timeindex", &[&(NOW.0 + 22).to_be_bytes()[..], &7_u32.to_be_bytes()].concat());
-    // Kafka 0.11 to 2.1 noted the epochs of leaders even if they wrote old messages.
+    // Kafka 0.11 to 2.1 recorded leader epochs even for messages of the old formats.
     rig.replace("leader-epoch-checkpoint", b"0\n3\n4 10\n6 20\n7 22\n");
     rig.fs.open_volume(Path::new("/data")).unwrap().sync().unwrap();
     rig.fs.set_now(NOW);

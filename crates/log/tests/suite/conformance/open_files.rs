@@ -1,5 +1,4 @@
-//! Many logs with few file descriptors: the limit on open segment files, and what happens when no
-//! file can be opened nevertheless.
+//! Tests of many logs with few file descriptors: the limit on open segment files, and the handling of `EMFILE`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -43,7 +42,7 @@ impl Many {
         self.logs[i].append_as_leader(batch(1, seed), LeaderEpoch(0), NOW).map(|info| info.first_offset)
     }
 
-    /// Whether the log's only segment is open.
+    /// Whether the only segment file of log `i` is open.
     fn is_open(&self, i: usize) -> bool {
         self.memory.open_handles().contains(&PathBuf::from(format!("/data/t-{i}/00000000000000000000.log")))
     }
@@ -104,7 +103,7 @@ fn the_limit_on_open_files_holds_over_many_logs() {
         log.flush(NOW).unwrap();
     }
     assert!(!many.files.wants_flush());
-    // Everything was flushed, whichever files were closed in between.
+    // All flushed batches survive a crash, even if their files were closed between the write and the flush.
     many.memory.crash();
     many.logs.clear();
     assert_eq!((many.files.open_count(), many.memory.open_handles().len()), (0, 0), "a dropped log keeps no file open");
@@ -120,12 +119,12 @@ fn the_least_recently_used_file_is_closed_first() {
         many.append(i).unwrap();
         many.logs[i].flush(NOW).unwrap();
     }
-    // The log that was idle the longest is used again.
+    // Use log 0 again, so that log 1 has the least recently used file.
     many.append(0).unwrap();
     many.logs[0].flush(NOW).unwrap();
     many.append(3).unwrap();
     assert_eq!([0, 1, 2, 3].map(|i| many.is_open(i)), [true, false, true, true]);
-    // Among the other files, those that need no sync are closed first.
+    // Files that need no sync are closed before files with unsynced data.
     many.append(4).unwrap();
     many.append(1).unwrap();
     assert_eq!([0, 1, 2, 3, 4].map(|i| many.is_open(i)), [false, true, false, true, true]);
@@ -139,7 +138,7 @@ fn a_file_in_use_is_not_closed() {
     many.append(0).unwrap();
     many.append(1).unwrap();
     let tickets: Vec<_> = many.logs[..2].iter_mut().map(|log| log.begin_flush().unwrap()).collect();
-    // All allowed files are in use and none can be closed, so the limit is exceeded for a while.
+    // Running flushes hold both allowed files, so neither can be closed and the limit is temporarily exceeded.
     for i in 2..6 {
         many.append(i).unwrap();
         assert_eq!((many.is_open(0), many.is_open(1)), (true, true));
@@ -165,7 +164,7 @@ fn a_failed_sync_before_closing_a_file_affects_only_its_log() {
     many.append(1).unwrap();
     assert!(many.logs[0].offline_error().is_none(), "the log has not seen the error yet");
     assert_eq!(read_all(&many.logs[0]).len(), 1);
-    // A second sync that succeeds would prove nothing.
+    // The flush must report the earlier failure, because retrying a failed sync can succeed although data was lost.
     let Err(LogError::Storage(error)) = many.logs[0].flush(NOW) else { panic!("it counts as flushed") };
     assert!(error.to_string().contains("a sync before it was closed failed") && !error.is_transient(), "{error}");
     assert!(many.logs[0].offline_error().is_some());
@@ -174,7 +173,7 @@ fn a_failed_sync_before_closing_a_file_affects_only_its_log() {
     many.append(2).unwrap();
 }
 
-/// Cuts the power at every change while files are constantly closed and opened.
+/// Simulates a power cut at each disk operation in turn, while a limit of one open file forces constant reopening.
 #[test]
 fn a_power_cut_keeps_flushed_data_whichever_files_were_closed() {
     let config = small_segments();
@@ -216,7 +215,7 @@ fn a_power_cut_keeps_flushed_data_whichever_files_were_closed() {
 #[test]
 fn opening_other_files_closes_idle_segment_files() {
     let mut many = Many::new(40, 1_000, &small_segments());
-    // Fewer than the configured limit, as if sockets used the rest.
+    // The process can open far fewer files than the configured limit of 1,000, as if sockets used the rest.
     many.memory.set_handles_max(12);
     for round in 0..10 {
         for i in 0..40 {
@@ -229,7 +228,7 @@ fn opening_other_files_closes_idle_segment_files() {
     }
 }
 
-/// Fails at each file that an append opens, in a log that rolls and writes indexes and snapshots.
+/// Makes each file open of an append fail in turn, in a log that rolls and writes indexes and snapshots.
 #[test]
 fn an_append_without_file_descriptors_changes_nothing() {
     let mut met = 0;
@@ -240,7 +239,7 @@ fn an_append_without_file_descriptors_changes_nothing() {
         rig.fs.set_handles_left(files);
         let mut appended = 1;
         while appended < 40 {
-            // Now and then the append also replaces the file of leader epochs.
+            // Every tenth append starts a new epoch, so it also rewrites `leader-epoch-checkpoint`.
             match rig.log.append_as_leader(next(appended), LeaderEpoch(appended / 10), NOW) {
                 Ok(info) => assert_eq!(info.first_offset, i64::from(appended)),
                 Err(AppendError::Storage(error)) if error.is_out_of_files() => break,
@@ -273,7 +272,7 @@ fn a_read_without_file_descriptors_can_be_retried() {
     rig.restart();
     let end = rig.log.log_end_offset();
     let whole = rig.all();
-    // The limit allows no file, or only the segment but not its index.
+    // Allow either no open at all, or one open, which is enough for the segment but not for its index.
     for files in 0..2 {
         for from in (0..end).step_by(3) {
             rig.fs.set_handles_left(files);
@@ -297,7 +296,7 @@ fn a_read_without_file_descriptors_can_be_retried() {
     rig.append_batches(1, 1);
 }
 
-/// Fails at each file that a flush opens: sealed segments, their indexes, the epochs and the
+/// Makes each file open of a flush fail in turn: sealed segments, their indexes, `leader-epoch-checkpoint` and the
 /// directory.
 #[test]
 fn a_flush_without_file_descriptors_can_be_retried() {
@@ -346,7 +345,7 @@ fn a_truncation_starts_only_if_it_can_open_its_files() {
     assert!(many.logs[0].offline_error().is_none());
     many.memory.set_handles_max(usize::MAX);
     assert_eq!(read_all(&many.logs[0]), whole);
-    // A few files are enough if nothing else uses them.
+    // Four file descriptors are enough for a truncation and a reset.
     many.memory.set_handles_max(4);
     assert_eq!(many.logs[0].truncate_to(7).unwrap(), 7);
     many.logs[0].reset_to(3).unwrap();
@@ -355,7 +354,7 @@ fn a_truncation_starts_only_if_it_can_open_its_files() {
     assert_eq!(read_all(&many.logs[0]).len(), 1);
 }
 
-/// The producers that a leader hands over after it deleted their batches.
+/// Returns the producer snapshot that a leader sends to a follower whose log starts at offset `at`.
 fn handed_over(at: Offset) -> bytes::Bytes {
     let mut leader = Rig::new(LogConfig::default());
     leader.append(producer_batch(9, 0, 0, at as usize - 10), 0);
@@ -392,7 +391,7 @@ fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
                 assert_eq!((rig.log.log_end_offset(), rig.all().len()), (105, 1), "with {files} files");
             }
             rig.log.flush(NOW).unwrap();
-            // A power cut may restore a snapshot that was removed.
+            // Test a power cut as well as a kill, because a power cut may restore a removed producer snapshot.
             if again {
                 rig.fs.crash()
             } else {
@@ -433,7 +432,7 @@ fn a_deferred_snapshot_is_written_once_a_file_can_be_opened() {
     assert_eq!((rig.all().len(), rig.log.producer_count()), (2, 1));
 }
 
-/// Everyone who waits for the flush has to get the error.
+/// The ticket and `complete_flush` must both report the error, so that every waiter for the flush gets it.
 #[test]
 fn a_snapshot_that_cannot_be_written_fails_the_flush() {
     let mut rig = with_a_snapshot_put_off();

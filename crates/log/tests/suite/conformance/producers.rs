@@ -1,4 +1,4 @@
-//! Idempotent producers: repeats, gaps, epochs, and their state after a restart.
+//! Tests of idempotent producers: duplicates, sequence gaps, epochs, and producer state after a restart.
 
 use raftsman_log::{AppendError, LogConfig};
 use raftsman_records::end_transaction_marker;
@@ -31,7 +31,7 @@ fn duplicates_of_the_last_five_batches_get_their_original_offsets() {
         assert_eq!((info.first_offset, info.last_offset, info.appended_bytes), (original, original + 1, 0));
     }
     assert_eq!(rig.log.log_end_offset(), end, "a repeat appends nothing");
-    // These repeats are too old to be recognised, so they are rejected and not reported as written.
+    // Only the last five batches are remembered, so retries of older batches are rejected as out of order.
     for i in 0..2 {
         assert_eq!(rejected(&mut rig, 5, 0, 2 * i).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     }
@@ -43,7 +43,7 @@ fn gaps_are_rejected_and_say_what_was_expected() {
     rig.append(producer_batch(5, 0, 0, 3), 0);
     let error = rejected(&mut rig, 5, 0, 4);
     assert!(matches!(error, AppendError::OutOfOrderSequence { expected: 3, got: 4, .. }), "{error}");
-    // The batch overlaps with an earlier one, but does not repeat it.
+    // The batch's sequence numbers overlap with an earlier batch, but it is not an exact duplicate.
     assert_eq!(rejected(&mut rig, 5, 0, 1).error_code(), ErrorCode::OutOfOrderSequenceNumber);
     rig.append(producer_batch(5, 0, 3, 1), 0);
 }
@@ -68,7 +68,7 @@ fn a_new_epoch_starts_at_zero_and_fences_the_old_one() {
     assert!(matches!(error, AppendError::OutOfOrderSequence { expected: 0, got: 3, .. }), "{error}");
     rig.append(producer_batch(5, 1, 0, 1), 0);
     assert_eq!(rejected(&mut rig, 5, 0, 3).error_code(), ErrorCode::InvalidProducerEpoch);
-    // The sequence of the old epoch's first batch is not a repeat in the new epoch.
+    // Sequence 0 exists in both epochs. A retry matches the new epoch's batch at offset 3, not the old epoch's batch.
     assert_eq!(rig.append(producer_batch(5, 1, 0, 1), 0).duplicate_of, Some((3, 3)));
 }
 
@@ -79,8 +79,8 @@ fn an_unknown_producer_may_start_anywhere() {
     rig.append(producer_batch(9, 4, 102, 2), 0);
 }
 
-/// A restarted log must remember the last five batches of each producer however it was closed: a
-/// client may have had all of them in flight, and repeats all of them.
+/// Checks that the log remembers each producer's last five batches after `reopen`. A client may have had five batches
+/// in flight, and may retry all of them.
 fn check_after(mut reopen: impl FnMut(&mut Rig)) {
     let mut rig = Rig::new(small_segments());
     for i in 0..12 {
@@ -204,8 +204,8 @@ fn known(rig: &Rig) -> Vec<i64> {
     rig.log.active_producers().iter().map(|producer| producer.id.0).collect()
 }
 
-/// The newest producers have the lowest ids and the same timestamps as the others, and every third
-/// one has only a marker.
+/// Eviction must follow the log order. To check that, the newest producers have the lowest ids, all timestamps are
+/// equal, and every third producer has written only a transaction marker.
 #[test]
 fn restarts_and_followers_forget_the_same_producers_as_the_leader() {
     let config = LogConfig { max_producer_ids: 15, ..small_segments() };
@@ -305,7 +305,8 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset() {
     assert_eq!(rig.log.last_stable_offset_below(9), 9);
 }
 
-/// The batches with the markers are not read again, so the producer snapshots have to list them.
+/// A restart does not read the marker batches again, so the producer snapshots have to record the markers that are
+/// above the high watermark.
 #[test]
 fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset_after_a_restart() {
     let mut rig = Rig::new(small_segments());
@@ -335,7 +336,8 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset_after_a_
     assert_eq!(rig.log.last_stable_offset_below(5), 5, "what was committed once stays so");
 }
 
-/// Recovery finds no producers in an empty log, but later appends add some.
+/// Recovery of an empty log finds no producers. A later truncation must still restore the state of the producers that
+/// have appended since.
 #[test]
 fn a_truncation_restores_producers_of_a_log_recovered_empty() {
     let mut rig = Rig::new(LogConfig::default());

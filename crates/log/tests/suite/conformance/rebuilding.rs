@@ -1,4 +1,4 @@
-//! The files that are derived from the batches are corrupted while the log is open.
+//! Tests of rebuilding derived files, such as indexes and snapshots, that are corrupted while the log is open.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use super::rig::{DIRECTORY, NOW, Rig, batch, marker, small_segments};
 
-/// Aborted transactions that span segments, in three leader epochs.
+/// Creates a log with aborted transactions that span segments, in three leader epochs.
 fn with_transactions() -> Rig {
     let mut rig = Rig::new(LogConfig { segment_bytes: 900, ..small_segments() });
     for id in 0..6 {
@@ -25,7 +25,8 @@ fn with_transactions() -> Rig {
     rig
 }
 
-/// Flips a bit, truncates or removes. In a `.txnindex`, the bit is in a producer id, so the entry stays valid.
+/// Corrupts the file `name`: `how` 0 flips a bit, 1 truncates the file, and 2 removes it. In a `.txnindex`, the flipped
+/// bit is in a producer id, so the entry still parses.
 fn corrupt(rig: &Rig, name: &str, how: usize) {
     let mut content = rig.content(name);
     match how {
@@ -60,7 +61,7 @@ fn each_derived_file_is_rebuilt_as_it_was() {
             assert_eq!(rig.log.restore_side_files().expect("restored"), 1, "{name}, case {how}");
         }
         assert_eq!(rig.log.restore_side_files().expect("checked"), 0, "{name}, case {how}");
-        // A snapshot has the times at which the producers were seen.
+        // Snapshots are not compared byte for byte, because they contain the time at which each producer was last seen.
         assert!(name.ends_with(".snapshot") || rig.content(name) == original.content(name), "{name}, case {how}");
         assert_eq!(rig.log.active_producers(), original.log.active_producers());
         rig.restart();

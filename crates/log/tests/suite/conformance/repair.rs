@@ -45,7 +45,7 @@ fn scanned(log: &mut Log, base_offset: Offset) -> SegmentRepair {
     repair
 }
 
-/// Returns the number of bytes that were fetched.
+/// Completes `repair` with batches from `source`. Returns the number of bytes that were fetched.
 fn repair_from(log: &mut Log, mut repair: SegmentRepair, source: &Log) -> Result<usize, LogError> {
     let mut fetched = 0;
     while let Some(range) = repair.missing().pop() {
@@ -275,7 +275,7 @@ fn a_flipped_bit_after_the_recovery_point_truncates_nothing() {
     for base_offset in [12, 36] {
         let length = source.content(&name(base_offset)).len();
         let last_batch = length / 4 * 3;
-        // A last batch with another offset or leader epoch may be the result of a power cut.
+        // Skip the last batch's base offset and leader epoch: corruption there is indistinguishable from a torn write.
         let is_ambiguous = |position: usize| matches!(position.checked_sub(last_batch), Some(0..8 | 12..16));
         for position in (0..length).filter(|position| base_offset == 12 || !is_ambiguous(*position)) {
             let mut rig = filled();
@@ -346,7 +346,8 @@ fn a_crash_tail_adds_no_records_and_hides_no_intact_batch() {
 
 #[test]
 fn a_destroyed_header_hides_no_later_batches() {
-    // A length beyond the end of the file in a flushed batch, and garbage in one after the recovery point.
+    // Two cases: a flushed batch whose length points beyond the end of the file, and a garbage header after the
+    // recovery point.
     for (positions, recovery_point) in [(vec![9, 70], END + 3), (Vec::from_iter(0..30), 3)] {
         let mut tail = [batch_with_value(END, &[7; 100]), two_batches(END + 1)].concat();
         positions.into_iter().for_each(|position| tail[position] ^= 0x14);

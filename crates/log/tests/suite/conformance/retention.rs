@@ -46,7 +46,7 @@ fn segments_are_deleted_by_the_age_of_their_newest_record() {
     assert_eq!(nothing, DeletedSegments::default());
     rig.log.delete_old_segments(40, WallTime(NOW.0 + 15_500)).expect("deleted");
     assert!(rig.log.segment_count() < count);
-    // The first record of the remaining log is young enough.
+    // Retention has kept the records that are younger than `retention.ms`.
     let start = rig.log.log_start_offset();
     let found = rig.log.offset_for_timestamp(NOW.0 + 11_000).expect("readable").expect("a record");
     assert!(start <= found.0, "{start} {found:?}");
@@ -58,7 +58,8 @@ fn segments_are_deleted_by_the_age_of_their_newest_record() {
 fn a_checkpointed_start_applies_only_to_the_same_log() {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(10, 2);
-    // The file may belong to an earlier partition of the same name.
+    // The checkpointed start is ignored until this log has been checkpointed, because it may belong to an earlier
+    // partition of the same name.
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);
@@ -66,7 +67,7 @@ fn a_checkpointed_start_applies_only_to_the_same_log() {
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("restored");
     assert_eq!(rig.log.log_start_offset(), 7);
-    // The log restarts with older records of its leader.
+    // After a reset, as when a follower copies its leader's log again, the old checkpointed start is ignored.
     rig.log.reset_to(0).expect("emptied");
     rig.append_batches(10, 2);
     rig.restart();
@@ -107,7 +108,7 @@ fn segments_are_deleted_by_size_but_retention_bytes_are_kept() {
     let mut rig = ten_batches_a_second_apart(config);
     rig.log.delete_old_segments(40, NOW).expect("deleted");
     assert!((1_000..1_000 + 600).contains(&rig.log.size_in_bytes()), "{}", rig.log.size_in_bytes());
-    // One file of each kind for every segment, and no files of deleted segments.
+    // No files of deleted segments remain: there is at most one file of each kind per segment.
     let segments = rig.log.segment_count();
     assert_eq!(rig.file_names(".log").len(), segments);
     assert!(rig.file_names(".index").len() <= segments);
@@ -164,12 +165,12 @@ fn the_log_start_moves_up_only_and_within_the_log() {
     assert!(rig.all()[0].last_offset() >= 11);
 }
 
-/// A reset removes the segments from the newest to the oldest. If it is interrupted, the log has
-/// its old start or is empty.
+/// A reset removes the segments from the newest to the oldest. After an interrupted reset, the log must either keep its
+/// old start offset or be empty.
 #[test]
 fn deleted_records_stay_deleted_after_an_interrupted_reset() {
     const START: Offset = 5;
-    // After the log's end, and before its start.
+    // Reset to an offset after the log's end (100), and to an offset before its start (2).
     for anew_at in [100, 2] {
         for skip in 0.. {
             let mut rig = Rig::new(small_segments());
@@ -187,8 +188,7 @@ fn deleted_records_stay_deleted_after_an_interrupted_reset() {
             let (start, end) = (rig.log.log_start_offset(), rig.log.log_end_offset());
             assert!(start == end || start >= START, "anew at {anew_at}, fault after {skip}: {start}..{end}");
             if start == end {
-                // The new records must be readable, whatever start the checkpoint has for the old
-                // log.
+                // The old log's checkpointed start offset must not hide records that are appended after the reset.
                 rig.append_batches(3, 2);
                 rig.log.flush(NOW).expect("flushed");
                 rig.fs.crash();

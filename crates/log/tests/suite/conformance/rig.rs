@@ -24,7 +24,7 @@ pub struct Rig {
     pub defers: bool,
 }
 
-/// Small segments and a dense index, so that a few batches fill several of them.
+/// A configuration with small segments and a dense index, so that a few batches fill several segments.
 pub fn small_segments() -> LogConfig {
     LogConfig { segment_bytes: 600, index_interval_bytes: 100, tail_cache_bytes: 0, ..LogConfig::default() }
 }
@@ -133,7 +133,7 @@ pub fn open(
     Log::open(fs, PathBuf::from(DIRECTORY), TOPIC_ID, config.clone(), clean, recovery_point, NOW)
 }
 
-/// Everything in the log, read in small pieces.
+/// Returns all batches of the log, using many small reads.
 pub fn read_all(log: &Log) -> Vec<RecordBatch> {
     let mut batches: Vec<RecordBatch> = Vec::new();
     let mut from = log.log_start_offset();

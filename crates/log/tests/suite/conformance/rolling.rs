@@ -40,10 +40,10 @@ fn a_segment_is_full_as_soon_as_either_index_is() {
         let largest = |suffix: &str| rig.file_names(suffix).iter().map(|name| rig.content(name).len() as u64).max();
         (largest(".index").expect("indexes"), largest(".timeindex").expect("indexes"))
     };
-    // A time entry has 12 bytes and an offset entry 8, so the time index fills first. As in Kafka,
-    // its last entry is reserved for sealing the segment.
+    // A time index entry has 12 bytes and an offset index entry has 8, so the time index fills first. As in Kafka, the
+    // last time index entry is reserved for sealing the segment.
     assert_eq!(sizes(|seed| NOW.0 + seed), ((limit / 12 - 1) * 8, limit - 12));
-    // With equal timestamps there is only one time entry, and the offset index decides.
+    // With equal timestamps the time index has only one entry, so the offset index fills first.
     assert_eq!(sizes(|_| NOW.0), (limit, 12));
 }
 

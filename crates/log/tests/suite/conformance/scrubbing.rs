@@ -1,4 +1,4 @@
-//! Scrubbing finds every change to a segment and its sparse indexes, and nothing else.
+//! Scrubbing must detect corruption of a segment and its offset and time indexes, without false positives.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -10,7 +10,7 @@ use raftsman_types::{LeaderEpoch, Offset};
 
 use super::rig::{DIRECTORY, NOW, Rig, TOPIC_ID, batch, batch_at, small_segments};
 
-/// The verdicts other than `Intact`, and the number of offsets visited.
+/// Scrubs all segments. Returns the verdicts other than `Intact`, and the number of offsets visited.
 fn scrub(log: &Log) -> (Vec<ScrubVerdict>, Offset) {
     let (mut verdicts, mut visited, mut offset) = (Vec::new(), 0, 0);
     loop {
@@ -77,7 +77,8 @@ fn truncated_and_removed_files_are_found() {
 #[test]
 fn flipped_bits_in_indexes_are_found_unless_the_entry_is_still_true() {
     let rig = filled();
-    // As in Kafka's indexes, an offset may be that of a later batch, and a timestamp that of either record.
+    // The `harmless` bits of an entry change only its offset, and leave the entry valid by Kafka's rules: an offset
+    // index entry may name a later batch, and a time index entry may name either record of its batch.
     for (suffix, entry_bytes, harmless) in [(".index", 8, 25..28), (".timeindex", 12, 88..89)] {
         let name = &rig.file_names(suffix)[0];
         let (content, path) = (rig.content(name), Path::new(DIRECTORY).join(name));

@@ -16,7 +16,7 @@ fn cached(tail_cache_bytes: usize) -> Rig {
 /// Whether reading from `from` works when no file can be read.
 fn is_in_memory(rig: &mut Rig, from: Offset) -> bool {
     rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip: 0, fault: Fault::PowerCut });
-    // This change cuts the power, which makes all file reads fail.
+    // This sync triggers the injected power cut, after which all file reads fail.
     assert!(raftsman_log::fs::FileSystem::sync_directory(&rig.fs, std::path::Path::new("/data")).is_err());
     rig.log.read(from, 100_000, Offset::MAX, true).is_ok()
 }

@@ -6,7 +6,7 @@ use raftsman_types::{LeaderEpoch, WallTime};
 
 use super::rig::{NOW, Rig, batch_at, small_segments};
 
-/// The result of a scan of all records.
+/// Returns the first record at or after `timestamp`, found by a linear scan of `all`.
 fn expected(all: &[(i64, i64, LeaderEpoch)], timestamp: i64) -> Option<(i64, i64, LeaderEpoch)> {
     all.iter().find(|(_, at, _)| *at >= timestamp).copied()
 }
@@ -22,7 +22,8 @@ fn all_records(rig: &Rig) -> Vec<(i64, i64, LeaderEpoch)> {
     rig.all().iter().flat_map(of_batch).filter(|(offset, ..)| *offset >= start).collect()
 }
 
-/// Scans the batches without the log, as a broker does.
+/// Starts a timestamp lookup without blocking, as a broker does, and loads the missing bytes after each page cache
+/// miss. Returns the number of loads and the lookup.
 fn looked_up(log: &Log, timestamp: i64) -> (usize, TimestampLookup) {
     for loads in 0..100 {
         match log.timestamp_lookup_without_waiting(timestamp).expect("no error") {
@@ -119,7 +120,7 @@ fn the_append_time_applies_to_all_records() {
 fn the_largest_timestamp_is_that_of_a_record_that_is_not_deleted() {
     let mut rig = Rig::new(small_segments());
     for i in 0..30 {
-        // Timestamps mostly fall, and the first record of each batch has its largest one.
+        // Timestamps mostly decrease from batch to batch. Within a batch, the first record has the largest timestamp.
         let mut builder = BatchBuilder::new(Compression::None);
         for step in [90, 0, 40] {
             builder.append(NOW.0 - i * 20 + (i % 7) * 60 + step, None, Some(b"a value of some length"), &[]);

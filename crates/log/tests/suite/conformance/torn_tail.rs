@@ -38,8 +38,8 @@ fn a_file_truncated_at_any_byte_keeps_its_complete_batches() {
 fn a_last_batch_with_any_wrong_byte_is_truncated() {
     let (_, ends) = three_batches();
     for at in ends[2]..ends[3] {
-        // Of the first 16 bytes the CRC covers none; the length and the offset are checked in other
-        // ways.
+        // Skip the first 16 bytes (base offset, length and leader epoch), which the CRC does not cover. Recovery checks
+        // the length and the offset in other ways.
         let in_batch = at - ends[2];
         if (8..16).contains(&in_batch) || in_batch < 8 {
             continue;
@@ -79,7 +79,7 @@ fn corruption_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     };
     assert_eq!((position, offset, recovery_point), (ends[1], 2, 6));
     assert_eq!(rig.content(FIRST), content, "the file must stay as it is");
-    // After the recovery point, the same corruption is a torn tail.
+    // With a recovery point of 2, the corrupt batch is unflushed, so it is truncated as a torn tail.
     let (log, recovery) = rig.try_open(false, 2).expect("opened");
     assert_eq!((log.log_end_offset(), recovery.truncated_bytes), (2, ends[3] - ends[1]));
 }
@@ -136,12 +136,12 @@ fn one_of_two_overlapping_segments_is_removed() {
     rig.append_batches(12, 2);
     let logs = rig.file_names(".log");
     let second: i64 = logs[1][..20].parse().expect("an offset");
-    // A copy of the second file, with a base offset that the first file still covers.
+    // Copy the second segment to a name whose base offset lies within the first segment.
     let content = rig.content(&logs[1]);
     rig.replace(&format!("{:020}.log", second - 2), &content);
     rig.fs.kill();
     rig.open_again(false, 0);
-    // The first file ends at `second`. The copy, whose batches do not match its name, is removed.
+    // Recovery removes the copy, whose batches do not match its name, and keeps all original segments.
     assert_eq!(rig.log.log_end_offset(), 24);
     let read: Vec<i64> = rig.all().iter().map(|batch| batch.base_offset()).collect();
     assert_eq!(read, (0..24).step_by(2).collect::<Vec<i64>>());

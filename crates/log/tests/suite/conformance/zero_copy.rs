@@ -1,4 +1,4 @@
-//! Zero-copy reads on real files. On a file system that does not support them, the same tests expect copies.
+//! Tests of zero-copy reads on real files. On a file system without zero-copy support, the tests expect copied data.
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read};
@@ -74,7 +74,8 @@ impl Rig {
         self.try_read(0, ALL, Offset::MAX).expect("read")
     }
 
-    /// Reads until everything is pinned. A read or write that needed the disk, even for metadata, causes another copy.
+    /// Repeats the read until it is entirely zero-copy. One read may not be enough, because any I/O that needed the
+    /// disk, even for file metadata, makes the next read copy the data.
     fn pin(&self) -> ReadData {
         let pinned = (0..100).map(|_| self.read()).find(|data| data.chunks.is_empty() == self.is_supported);
         pinned.expect("verified batches are pinned")
@@ -95,7 +96,8 @@ fn evict(file: &File) {
     rustix::fs::fadvise(file, 0, None, Advice::DontNeed).expect("evicted");
 }
 
-/// Returns what a client receives. `meanwhile` runs when the first bytes are in the socket and the rest in pipes.
+/// Sends `data` through a socket and returns what the client receives. `meanwhile` runs when the first bytes are in the
+/// socket and the remaining bytes are still in pipes.
 fn receive(data: ReadData, meanwhile: impl FnOnce()) -> Vec<u8> {
     let (broker, mut client) = UnixStream::pair().expect("connected");
     [&broker, &client].iter().for_each(|socket| socket.set_nonblocking(true).expect("set"));
@@ -139,7 +141,8 @@ fn written_batches_are_pinned_until_their_file_is_closed() {
 
 #[test]
 fn truncation_and_new_appends_do_not_change_a_response() {
-    // The truncation point is in the socket, in a pipe, and in the file's last page.
+    // The offsets put the truncation point in bytes that are already in the socket, in bytes that are still in a pipe,
+    // and in the file's last page.
     for offset in [0, 1, 2, 3] {
         let mut rig = Rig::with(&[10_000, 500_000, 300_000, 10]);
         let expected = rig.copy();
@@ -153,7 +156,8 @@ fn truncation_and_new_appends_do_not_change_a_response() {
     }
 }
 
-/// Writing the removed batches would make the truncation fail on a full disk.
+/// A truncation must not first write the deferred batches that it removes, because that write would fail on a full
+/// disk.
 #[test]
 fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_removes() {
     let written_bytes = || {

@@ -1,4 +1,4 @@
-//! A directory tree as a map, written to and read from the file system in memory.
+//! Converts between a directory tree in `MemoryFs` and a map from paths to file contents.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -6,10 +6,10 @@ use std::path::Path;
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::MemoryFs;
 
-/// The log directory that has all files.
+/// The log directory that contains all files of the test.
 pub const ROOT: &str = "/data";
 
-/// Content by path below [`ROOT`].
+/// The content of each file, keyed by its path relative to [`ROOT`].
 pub type Files = BTreeMap<String, Vec<u8>>;
 
 pub fn read(fs: &MemoryFs) -> Files {

@@ -34,7 +34,7 @@ pub enum Harm {
         one: String,
         other: String,
     },
-    /// The file has an earlier content.
+    /// The file is replaced by its earlier version from `World::older`.
     Older {
         path: String,
     },
@@ -44,17 +44,17 @@ pub enum Harm {
     Empty {
         path: String,
     },
-    /// The file's content is duplicated.
+    /// The file's content is appended to the file a second time.
     Duplicated {
         path: String,
     },
-    /// The first bytes of the file also exist under another name.
+    /// The first `length` bytes of the file are copied to the path `to`.
     CopiedTo {
         path: String,
         to: String,
         length: usize,
     },
-    /// Random bytes after the end.
+    /// Random bytes are appended to the file.
     Garbage {
         path: String,
         length: usize,
@@ -85,7 +85,7 @@ impl Harm {
         })
     }
 
-    /// The files after the corruption; `None` if nothing changed.
+    /// Returns the files with this corruption applied, or `None` if it changes nothing.
     pub fn apply(&self, files: &Files, older: &Files) -> Option<Files> {
         let mut corrupt = files.clone();
         match self {
@@ -127,10 +127,10 @@ impl Harm {
     }
 }
 
-/// All kinds of corruption of a directory: at every boundary, at every bit, and some at random places.
+/// Lists the corruptions to try on `world`: at every field boundary, at every bit, and at some random positions.
 pub fn every(world: &World, seed: u64) -> Vec<Harm> {
     let mut all = Vec::new();
-    // The directory's own files do not depend on what its logs contain, so they are corrupted in two worlds only.
+    // Top-level files, such as checkpoints, are similar in all worlds, so only the two "kept" worlds corrupt them.
     let mine = |path: &&String| path.contains('/') || world.name.starts_with("kept");
     for (path, bytes) in world.files.iter().filter(|(path, _)| mine(path)) {
         of_file(world, path, bytes, seed, &mut all);
@@ -178,7 +178,7 @@ fn of_file(world: &World, path: &str, bytes: &[u8], seed: u64, all: &mut Vec<Har
     copies(&path, bytes, &boundaries, all);
 }
 
-/// Leftover files that do not belong there, and a segment with the name of another.
+/// Adds corruptions that copy the file: to leftover names such as `*.swap`, and to names with another base offset.
 fn copies(path: &str, bytes: &[u8], boundaries: &[usize], all: &mut Vec<Harm>) {
     let Some((directory, name)) = path.rsplit_once('/') else { return };
     let lengths = boundaries.iter().copied().step_by(4).chain([bytes.len(), 0]);
@@ -203,7 +203,7 @@ fn suffix(path: &str) -> &str {
     name.find('.').map_or(name, |dot| &name[dot..])
 }
 
-/// The positions in a file where one element ends and the next begins.
+/// Returns the positions in a file at which a field or an entry begins.
 fn boundaries(path: &str, bytes: &[u8]) -> Vec<usize> {
     let every = |step: usize| -> Vec<usize> { (0..=bytes.len()).step_by(step).collect() };
     let mut boundaries = match suffix(path) {

@@ -1,4 +1,4 @@
-//! The rules that hold for a directory, whatever happened to its files.
+//! Checks the invariants that must hold when a log directory with corrupt files is opened.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -36,7 +36,7 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
     let shared: Arc<dyn FileSystem> = Arc::new(fs.clone());
     let text = |error: DirectoryError| error.to_string();
     let directory = LogDirectory::open(Arc::clone(&shared), ROOT).map_err(text)?;
-    // The server adds the remedy to this error.
+    // Append a remedy to the error message, as the server does.
     let properties = directory.read_meta_properties().map_err(|error| format!("{error}; put the file back"))?;
     if properties.is_none() {
         return Err(format!("{ROOT}/meta.properties is not there; remedy: put it back"));
@@ -53,7 +53,7 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
         return Err(format!("{malformed}; remedy: it is renamed"));
     }
     let path = directory.partition_path(TOPIC, 0);
-    // A replica without a topic id is opened if the metadata places it here.
+    // Like a broker whose metadata assigns the partition to it, open a replica even if it has no topic id.
     let (id, clean, recovery_point) = match replica.and_then(|replica| replica.topic_id) {
         Some(id) => (id, clean, recovery_points.get(&at).copied().unwrap_or(0)),
         None => (TOPIC_ID, false, 0),
@@ -112,8 +112,9 @@ impl Case<'_> {
         self.touches(".log")
     }
 
-    /// Whether a batch is in a changed file, at or after the change. Also true for a batch after a gap if the next
-    /// batch is changed, because only the next batch could confirm the offset.
+    /// Whether the corruption may make `batch` unreadable. This is the case if the batch lies at or after the first
+    /// changed byte of its file. It is also the case if the batch follows an offset gap and the next batch is changed,
+    /// because only the next batch can confirm its offset.
     fn is_harmed(&self, batch: &RecordBatch) -> bool {
         let batches = &self.world.truth.batches;
         let before = batches.range(..batch.base_offset()).next_back();
@@ -128,9 +129,9 @@ impl Case<'_> {
         })
     }
 
-    /// Whether the batch may be read with a wrong epoch. If the file of leader epochs starts an
-    /// epoch one batch too early or too late, nothing tells which of the two is wrong. Below the
-    /// recovery point, which is not scanned, an epoch may start any number of batches too early.
+    /// Whether a corrupt `leader-epoch-checkpoint` may disagree with the batch's epoch. If the file starts an epoch one
+    /// batch too early or too late, the log cannot tell whether the file or the batch is wrong. Below the recovery
+    /// point, where recovery does not scan, the file may start an epoch any number of batches too early.
     fn may_be_of_another_epoch(&self, batch: &RecordBatch) -> bool {
         let batches = &self.world.truth.batches;
         let before = batches.range(..batch.base_offset()).next_back();
@@ -150,8 +151,9 @@ impl Case<'_> {
         self.written.iter().any(|(.., other)| other.bytes() == batch.bytes()) || self.moved_in_a_gap(batch).is_some()
     }
 
-    /// The original of `moved`, if corruption has shifted that batch within a gap of a compacted log. Its offset is not
-    /// covered by its CRC, and no neighbour contradicts it.
+    /// Returns the original batch if corruption has changed the base offset of `moved` to another offset within a gap
+    /// of a compacted log. The log cannot detect this: the CRC does not cover the base offset, and the offsets stay in
+    /// order.
     fn moved_in_a_gap(&self, moved: &RecordBatch) -> Option<&RecordBatch> {
         let batches = &self.world.truth.batches;
         let original = batches.values().find(|other| other.bytes()[8..] == moved.bytes()[8..])?;
@@ -184,8 +186,8 @@ fn judge_rejection(case: &Case<'_>, rejection: &str) -> Result<(), String> {
     let not = ["leader-epoch-checkpoint", "cleaner-offset-checkpoint"];
     let path_may =
         |path: &String| may_reject.iter().any(|part| path.contains(part)) && !not.iter().any(|n| path.contains(n));
-    // If one batch in the active segment contradicts the file of leader epochs, nothing tells which
-    // of the two is wrong.
+    // Opening may also fail if one batch in the active segment contradicts `leader-epoch-checkpoint`, because the log
+    // cannot tell whether the batch or the file is wrong.
     let of_epochs = case.touches("leader-epoch") && rejection.contains("the log never had its leader epoch");
     if !of_epochs && !case.changes.keys().any(path_may) {
         return Err(format!("refused for nothing: {rejection}"));
@@ -228,10 +230,10 @@ fn judge_opened(case: &Case<'_>, opened: &mut Opened) -> Result<(), String> {
     judge_going_on(world, opened)
 }
 
-/// Every batch is at its old offset, or a read reports corruption there.
+/// Checks that a read at each batch's original offset returns that batch or reports corruption.
 fn judge_batches(case: &Case<'_>, log: &Log) -> Result<(), String> {
     let first_harm = case.first_harm();
-    // A header that compaction left has no records that could be lost.
+    // Skip batches that compaction has emptied, because they have no records to lose.
     for batch in case.world.truth.batches.values().filter(|batch| batch.header().record_count > 0) {
         let (base, last) = (batch.base_offset(), batch.last_offset());
         if last < log.log_start_offset() {
@@ -278,7 +280,7 @@ fn is_elsewhere(case: &Case<'_>, log: &Log, batch: &RecordBatch) -> bool {
     moved.is_some_and(|moved| case.moved_in_a_gap(&moved).is_some_and(|original| original.bytes() == batch.bytes()))
 }
 
-/// A read from the start returns only what was written, in order.
+/// Checks that reading the whole log returns only batches that were written, in offset order.
 fn judge_walk(case: &Case<'_>, log: &Log, max_bytes: usize) -> Result<(), String> {
     let mut from = log.log_start_offset();
     let mut expected = 0;
@@ -310,13 +312,12 @@ fn judge_walk(case: &Case<'_>, log: &Log, max_bytes: usize) -> Result<(), String
     Ok(())
 }
 
-/// Checks the other lookups that a reader can make.
+/// Checks the lookups of epoch ends, aborted transactions, the last stable offset and timestamps.
 fn judge_responses(case: &Case<'_>, log: &Log) -> Result<(), String> {
     let truth = &case.world.truth;
     for (epoch, end) in &truth.epochs {
         let found = log.end_offset_for(LeaderEpoch(*epoch));
-        // If compaction removed the last batches of an epoch or the first ones of the next, the
-        // epoch may end anywhere in between.
+        // If compaction removed batches at an epoch boundary, the epoch may end anywhere in the resulting gap.
         let any_between =
             |one: Offset, other: Offset| truth.batches.range(one.min(other)..one.max(other)).next().is_some();
         let same = match (found, *end) {
@@ -367,7 +368,7 @@ fn judge_producers(case: &Case<'_>, log: &mut Log) -> Result<(), String> {
     Ok(())
 }
 
-/// The log accepts more batches and keeps all of them.
+/// Checks that the log accepts another batch, and has the same offsets after a restart.
 fn judge_going_on(world: &World, opened: &mut Opened) -> Result<(), String> {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.append(NOW.0, Some(b"key"), Some(b"what comes after"), &[]);
@@ -394,7 +395,7 @@ fn judge_going_on(world: &World, opened: &mut Opened) -> Result<(), String> {
     Ok(())
 }
 
-/// Every batch in the segment files of a directory, in whatever state they are.
+/// Returns every complete batch with its file and position, including batches in `.log.swap` and similar files.
 pub fn written(files: &Files) -> Vec<(String, usize, RecordBatch)> {
     let mut written = Vec::new();
     for (path, bytes) in files.iter().filter(|(path, _)| path.contains(".log")) {

@@ -1,11 +1,10 @@
-//! What a log directory may do when its files are corrupt: open with valid data only, or fail and say which file is
-//! corrupt, where, and what to do. It must never panic, return data that was not written, or lose flushed data
-//! silently.
+//! Tests of opening a log directory with corrupt files. The directory must either open with valid data only, or fail
+//! with an error that names the corrupt file, the position and a remedy. It must never panic, return data that was not
+//! written, or lose flushed data silently.
 //!
-//! Every file of a few small directories is truncated, zeroed, swapped, duplicated, emptied,
-//! removed or replaced by an older version, at each boundary of its structure, and has every bit
-//! flipped. The test runs a sample; `RAFTSMAN_DAMAGE_STATES=all` runs everything, and a number sets
-//! the size of the sample.
+//! Every file of a few small directories is truncated, zeroed, swapped, duplicated, emptied, removed or replaced by an
+//! older version, and has every bit flipped. Corruptions at a position are tried at each field boundary. By default the
+//! test runs a sample of these cases. Set `RAFTSMAN_DAMAGE_STATES` to a sample size, or to `all`.
 
 mod files;
 mod harm;
@@ -118,13 +117,13 @@ fn intact_directories_open_as_they_were() {
     }
 }
 
-/// Failures that the complete run found once and that a sample rarely includes.
+/// Regression cases that `RAFTSMAN_DAMAGE_STATES=all` once found, and that the default sample rarely includes.
 #[test]
 fn earlier_failures_stay_fixed() {
-    // Later batches were copied over earlier ones, and a read began after a gap that did not exist.
+    // Later batches overwrite earlier ones. A read used to mistake the jump in offsets for a compaction gap.
     let moved = Harm::SwapBlocks { path: "t-0/00000000000000000000.log".into(), one: 108, other: 583, length: 462 };
-    // An epoch begins too early, below the recovery point. The batches that the epoch wrongly covers cannot be read,
-    // and everything else is valid.
+    // `leader-epoch-checkpoint` starts an epoch too early, below the recovery point. Only the batches that the epoch
+    // wrongly covers may be unreadable.
     let too_early = Harm::Flip { path: "t-0/leader-epoch-checkpoint".into(), bit: 130 };
     let (mut tried, worlds) = (0, World::all());
     for (prefix, harm) in [("kept, ", moved), ("compacted, Killed", too_early)] {

@@ -7,7 +7,7 @@ use raftsman_log::{AbortedTransaction, Log};
 use raftsman_records::{RecordBatch, split_batches};
 use raftsman_types::{LeaderEpoch, Offset};
 
-/// The results of everything that a reader can ask of a log.
+/// The results of all lookups on the intact log, against which the corrupted log is compared.
 #[derive(Debug, Clone)]
 pub struct Truth {
     pub start: Offset,

@@ -1,5 +1,5 @@
-//! The directories that are corrupted: a log with retention by time, a compacted one, and one with a single segment;
-//! closed cleanly, killed, or killed in the middle of a swap.
+//! Builds the log directories that the test corrupts. The log is a regular log, a compacted log, or a log with a single
+//! segment. Its writer is stopped cleanly, killed, or killed while compaction swaps segments.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -181,8 +181,8 @@ impl Writer {
     }
 }
 
-/// Three epochs, all codecs, idempotent and transactional producers, and a log start within a
-/// batch.
+/// Writes a log with several epochs, all codecs, idempotent and transactional producers, and a log start offset inside
+/// a batch. Returns an earlier version of the files.
 fn write_kept(writer: &mut Writer) -> Files {
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
     for (i, codec) in codecs.into_iter().enumerate() {
@@ -214,7 +214,7 @@ fn write_kept(writer: &mut Writer) -> Files {
     older
 }
 
-/// Keys that are written repeatedly, compacted twice, with more records afterwards.
+/// Writes the same keys repeatedly, compacts twice, and appends more records. Returns an earlier version of the files.
 fn write_compacted(writer: &mut Writer) -> Files {
     rounds(writer, 4, 0);
     writer.checkpoint();
