@@ -13,7 +13,7 @@ pub(crate) type Activity<R> = Arc<Mutex<Vec<Weak<R>>>>;
 pub(crate) struct WatchedMutex<T, R> {
     content: Mutex<T>,
     replica: Weak<R>,
-    /// Whether the replica is in `activity`, or was taken from there and is about to be visited.
+    /// Whether the replica is in the `activity` list, or was just taken from the list for a checkpoint.
     is_active: AtomicBool,
     activity: Activity<R>,
 }
@@ -46,7 +46,8 @@ impl<T, R> WatchedMutex<T, R> {
         self.content.try_lock().inspect(|_| self.mark_active())
     }
 
-    /// Locks without recording activity. Otherwise each periodic visit of a replica would trigger the next one.
+    /// Locks without marking the replica as active. Periodic work uses this method, because otherwise each checkpoint
+    /// would schedule the replica for the next checkpoint.
     pub fn lock_for_visit(&self) -> MutexGuard<'_, T> {
         self.content.lock()
     }

@@ -17,7 +17,7 @@ pub struct SystemClock {
 }
 
 impl SystemClock {
-    /// The monotonic clock starts now, at zero.
+    /// Creates a clock whose monotonic time starts at zero now.
     pub fn start() -> SystemClock {
         SystemClock { started: Instant::now() }
     }

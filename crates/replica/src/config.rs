@@ -22,16 +22,17 @@ pub struct ReplicaConfig {
     pub session_timeout: Duration,
     /// How this broker authenticates to leaders, if their inter-broker listeners require authentication.
     pub inter_broker_security: Security,
-    /// How long one step of a flush may take before the disk counts as stalled. The default is two broker sessions: a
-    /// stalled disk is as bad as a broker that does not respond, but busy disks often pause for a moment.
+    /// How long one step of a flush may take before the disk counts as stalled. The default is twice `session_timeout`.
+    /// A stalled disk is as harmful as an unresponsive broker, but the timeout is longer because busy disks often pause
+    /// briefly.
     pub disk_stall_timeout: Duration,
     /// The static settings from the node's properties file. The `log.*` keys are the defaults for topics.
     pub file: Arc<StaticSettings>,
-    /// Configured log directories that could not be opened. A replica that may be in one of them is
-    /// not created in another.
+    /// Configured log directories that could not be opened. A replica that may be in such a directory is not recreated
+    /// in a working directory.
     pub unusable_directories: Vec<PathBuf>,
-    /// Bytes of each log directory's volume that clients may not fill (`log.dirs.reserved.bytes`,
-    /// which Kafka does not have), at most a twentieth of the volume.
+    /// The bytes on each log directory's volume that clients may not fill (`log.dirs.reserved.bytes`, not a Kafka
+    /// setting). The reserve is capped at 1/20 of the volume.
     pub reserved_bytes: u64,
     /// How often high watermarks and recovery points are written to the checkpoint files
     /// (`replica.high.watermark.checkpoint.interval.ms`).
@@ -42,10 +43,10 @@ pub struct ReplicaConfig {
     pub cleaner: CleanerConfig,
     /// How long the sequence numbers of an idle producer are kept (`producer.id.expiration.ms`).
     pub producer_id_expiration_ms: i64,
-    /// How often idle producers are looked for (`producer.id.expiration.check.interval.ms`).
+    /// How often idle producers are checked for expiry (`producer.id.expiration.check.interval.ms`).
     pub producer_id_check_interval: Duration,
-    /// Bytes of records that each leader may send to this follower before the follower has
-    /// processed them. This is the minimum for each stream.
+    /// The minimum flow control credit of each replication stream: the bytes of records that a leader may send before
+    /// this follower has processed them.
     pub credit_bytes: u32,
     /// Flow control credit beyond `credit_bytes`, for streams with a high throughput or a long round trip. All streams
     /// share this budget.
@@ -56,15 +57,15 @@ pub struct ReplicaConfig {
     /// The most bytes of records in one replication frame. 64 to 256 KiB give the highest
     /// throughput.
     pub frame_bytes: usize,
-    /// The largest batch that a leader may send. No client can have produced a larger one
-    /// (`socket.request.max.bytes`).
+    /// The largest batch that this follower accepts from a leader (`socket.request.max.bytes`). No client can have
+    /// produced a larger batch.
     pub max_batch_bytes: usize,
     /// Threads that open the replicas of one log directory (`num.recovery.threads.per.data.dir`).
     pub recovery_threads: usize,
     /// Replication streams to each leader (`num.replica.fetchers`).
     pub fetchers: usize,
-    /// Whether `fetchers` is the default rather than a configured value. Only the default is lowered in a large
-    /// cluster.
+    /// Whether `fetchers` may be lowered automatically in a large cluster. True only if `num.replica.fetchers` is not
+    /// configured explicitly.
     pub scales_fetchers: bool,
     /// Threads that write to the segments of one log directory, including its flush thread (`num.io.threads`).
     pub io_threads: usize,
@@ -76,8 +77,8 @@ pub struct ReplicaConfig {
     /// Bytes of batches that may stay in memory until they are written to segments, over all
     /// partitions.
     pub deferred_bytes: usize,
-    /// The largest size of each log directory's journal (`log.journal.bytes`, which Kafka does not
-    /// have); 0 for none.
+    /// The maximum size of each log directory's journal (`log.journal.bytes`, not a Kafka setting). 0 disables the
+    /// journal.
     pub journal_bytes: u64,
     /// The object storage settings, or `None` if `remote.log.storage.system.enable` is off.
     pub remote: Option<RemoteConfig>,
@@ -94,7 +95,7 @@ pub struct RemoteConfig {
     pub writer_id: u32,
     /// How often leaders look for records to copy or to expire (`remote.log.manager.task.interval.ms`).
     pub task_interval: Duration,
-    /// How often the records of all topics are copied (`backup.interval.ms`).
+    /// How often the records of all topics are backed up to object storage (`backup.interval.ms`).
     pub backup_interval: Option<Duration>,
     /// How long an object is kept after it is no longer needed (`remote.delete.delay.ms`).
     pub delete_delay: Duration,
@@ -179,8 +180,9 @@ pub struct StreamTimeouts {
 
 impl StreamTimeouts {
     pub fn of_session(session_timeout: Duration) -> StreamTimeouts {
-        // Shorter timeouts would leave no time for pings. With longer ones, a follower would leave the ISR under the
-        // default `replica.lag.time.max.ms` before it replaces a dead connection.
+        // Clamp the session timeout. Below 1 s, the stream timeouts would leave no time for pings. Above 10 s, a
+        // follower would drop out of the ISR (with the default `replica.lag.time.max.ms`) before it replaces a dead
+        // connection.
         let session = session_timeout.clamp(Duration::from_secs(1), Duration::from_secs(10));
         StreamTimeouts {
             connect: session / 2,
@@ -194,7 +196,7 @@ impl StreamTimeouts {
 /// How compacted topics are cleaned: Kafka's `log.cleaner.*` settings and defaults.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct CleanerConfig {
-    /// `log.cleaner.enable`. Without it nothing is compacted, not even `__consumer_offsets`.
+    /// `log.cleaner.enable`. If false, no topic is compacted, not even `__consumer_offsets`.
     pub enabled: bool,
     /// `log.cleaner.threads`.
     pub threads: usize,

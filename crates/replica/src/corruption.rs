@@ -1,4 +1,4 @@
-//! The corrupt segments of a broker's replicas, from their report until their repair.
+//! Tracks the corrupt segments of a broker's replicas until they are repaired.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -18,7 +18,7 @@ const MAX_RETRY_BACKOFF: Duration = Duration::from_secs(10);
 /// attempt makes the other replicas read their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// The most ranges that a message lists.
+/// The maximum number of offset ranges that `list_ranges` prints.
 const MAX_LISTED_RANGES: usize = 5;
 
 /// What a broker knows about corruption in its replicas.
@@ -41,7 +41,7 @@ pub struct Corruption {
     pub topic: Arc<str>,
     /// The range from the first to the last missing offset, or `None` until these are known.
     pub offsets: Option<Range<Offset>>,
-    /// Whether no replica and no object storage has an intact copy.
+    /// Whether neither another replica nor object storage has an intact copy.
     pub is_unrecoverable: bool,
     /// A description for operators. For unrecoverable records, it ends with the command that skips them.
     pub message: String,
@@ -65,7 +65,8 @@ pub(crate) type SegmentKey = (TopicIdPartition, Offset);
 pub(crate) enum Obstacle {
     Waiting(String),
     NoIntactCopy,
-    /// The manifest or page that lists the tiered records is corrupt. The records may be intact.
+    /// The manifest or manifest page that lists the records in tiered storage is corrupt. The records themselves may be
+    /// intact.
     NoManifest,
 }
 
@@ -90,9 +91,9 @@ pub(crate) struct Findings {
     open: Mutex<BTreeMap<SegmentKey, Finding>>,
     /// The state of the repairs in progress, kept between attempts. The mutex is held for the whole of an attempt.
     pub repairs: tokio::sync::Mutex<BTreeMap<SegmentKey, Arc<Mutex<SegmentRepair>>>>,
-    /// When each directory's segments were repaired within the last day.
+    /// For each log directory, the times of the segment repairs within the last day.
     recent: Mutex<BTreeMap<DirectoryId, VecDeque<MonotonicTime>>>,
-    /// Notified when a segment is reported, or something is put into quarantine.
+    /// Notified when a corrupt segment is reported, or when files are quarantined.
     pub wake: Notify,
     pub found: AtomicU64,
     pub repaired: AtomicU64,
@@ -137,8 +138,8 @@ impl Findings {
         })
     }
 
-    /// Schedules the next repair attempt. Returns a description of the corruption if `obstacle` differs from
-    /// the last one.
+    /// Schedules the next repair attempt. Returns a description of the corruption if `obstacle` differs from the
+    /// previous attempt's obstacle.
     pub fn postpone(&self, key: SegmentKey, obstacle: Obstacle, now: MonotonicTime) -> Option<Corruption> {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;

@@ -14,7 +14,7 @@ use crate::{FetchError, ReplicaManager};
 pub struct DirectoryDescription {
     /// The absolute path, as Kafka reports it, even if `log.dirs` has a relative path.
     pub path: PathBuf,
-    /// Whether the directory has failed. If so, nothing else is known about it.
+    /// Whether the directory has failed. If so, `volume` is `None` and `replicas` is empty.
     pub is_offline: bool,
     /// The total and the free bytes of the directory's volume, if the system reports them.
     pub volume: Option<(u64, u64)>,
@@ -29,7 +29,7 @@ pub struct DirectoryDescription {
 pub struct DirectoryState {
     pub path: PathBuf,
     pub is_offline: bool,
-    /// Whether the disk is full up to the reserve, so that clients' writes are rejected.
+    /// Whether only the reserved space (`log.dirs.reserved.bytes`) is left, so that clients' writes are rejected.
     pub is_full: bool,
     /// Free bytes at the last disk space check; `None` before the first.
     pub free_bytes: Option<u64>,
@@ -48,7 +48,7 @@ impl ReplicaManager {
         self.inner.directories.iter().map(state).chain(self.inner.unusable.iter().map(unusable)).collect()
     }
 
-    /// The producers in a replica's log, whether it leads or follows.
+    /// Returns the active producers of the local replica, which may be a leader or a follower.
     ///
     /// # Errors
     /// Fails if the replica is offline or not on this broker.

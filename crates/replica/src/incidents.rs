@@ -12,7 +12,7 @@ use tracing::Level;
 
 /// An incident's aggregated line is logged once the incident has not recurred for this long.
 const QUIET: Duration = Duration::from_millis(500);
-/// An incident that keeps happening is logged at this interval.
+/// An incident that keeps recurring is logged at this interval.
 const MAX_DELAY: Duration = Duration::from_secs(5);
 const MAX_EXAMPLES: usize = 3;
 /// The least time between two lines about a lost connection to one broker.
@@ -156,7 +156,7 @@ pub(crate) const TAKEN_OUT: &str = "the controller removed it; the active contro
 
 struct IncidentCount {
     count: usize,
-    /// The counted partitions, for incidents that may hit a partition more than once.
+    /// The partitions that are already included in `count`, so that a repeated incident counts each partition once.
     counted: BTreeSet<TopicIdPartition>,
     examples: Vec<String>,
     first: MonotonicTime,
@@ -173,7 +173,7 @@ impl IncidentCount {
     }
 }
 
-/// What was logged last about the connections to another broker.
+/// The last logged loss of the replication connections to another broker.
 struct LostConnection {
     at: MonotonicTime,
     is_back: bool,
@@ -224,9 +224,9 @@ impl Incidents {
         self.log_due(now + QUIET);
     }
 
-    /// Records an incident for one partition. If `at` is given, that partition is counted only once per log
-    /// line. `example` returns the partition's name and any details. Returns whether an example was added to
-    /// the line.
+    /// Records an incident for one partition. If `at` is given, that partition is counted only once per log line.
+    /// `example` returns the partition's name and any details. Returns whether the example was added to the pending log
+    /// line, which lists at most `MAX_EXAMPLES`.
     pub fn count(
         &self,
         now: MonotonicTime,
@@ -244,8 +244,8 @@ impl Incidents {
         example.map(|example| tally.examples.push(example)).is_some()
     }
 
-    /// Logs that a stream to or from another broker broke or cannot be opened. It logs once for
-    /// both directions, and only at debug level if the loss is expected.
+    /// Logs that a replication stream to or from `broker` broke or cannot be opened. The streams in both directions
+    /// share one warning. An expected loss is logged only at debug level.
     pub fn connection_lost(
         &self,
         now: MonotonicTime,

@@ -1,8 +1,8 @@
 //! The replicas of a broker: their logs, their roles as leader or follower, and the streams between
 //! brokers.
 //!
-//! This crate drives the state machines of `raftsman-replication`, which hold all rules. No module
-//! imports from one above it. From the top:
+//! This crate drives the state machines of `raftsman-replication`, which contain all replication rules. The modules
+//! form layers, and no module imports from a higher layer. From the top:
 //!
 //! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
 //!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work),
@@ -17,9 +17,9 @@
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
 //!   `scrub`, `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All of that is synchronous, except for `background::drivers`, `streams`, `repair` and the work on object
-//! storage. In a simulation [`sim`] replaces `background::drivers` and `streams`, and returns the object
-//! storage work as futures.
+//! All modules are synchronous, except for `background::drivers`, `streams`, `repair` and the object storage
+//! operations. In a simulation, [`sim`] replaces `background::drivers` and `streams`, and returns the object storage
+//! operations as futures.
 //!
 //! # Rules for changes
 //!

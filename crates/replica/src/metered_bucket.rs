@@ -33,7 +33,8 @@ pub(crate) struct MeteredBucket {
     requests: Arc<Semaphore>,
     failures_in_a_row: AtomicU32,
     bytes_per_second: AtomicI64,
-    /// The rate limiter's debt: the bytes that the next transfer has to wait for, and when that number was updated.
+    /// The rate limiter's state: the transferred bytes that the quota has not covered yet, and when that number was
+    /// updated. The next transfer waits until the number reaches zero.
     owed: Mutex<Option<(f64, Instant)>>,
     pub traffic: BucketTraffic,
 }
@@ -50,14 +51,14 @@ impl MeteredBucket {
         }
     }
 
-    /// Sets the quota, which counts uploads and reads of ranges. [`i64::MAX`] is no limit.
+    /// Sets the quota, which applies to uploads and range reads. [`i64::MAX`] means no limit.
     pub fn set_rate(&self, bytes_per_second: i64) {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and object storage is down. Without
-    /// this early failure, thousands of partitions would time out one after the other, which would delay their
-    /// retention.
+    /// Acquires a permit from the semaphore `of`. Fails if the call had to wait and the last `MAX_FAILURES` requests
+    /// have failed. Without this early failure, thousands of partitions would time out one after the other during an
+    /// outage, which would delay their retention.
     pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
         if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
             return Ok(permit);
@@ -100,7 +101,8 @@ impl MeteredBucket {
     }
 }
 
-/// The inner requests are made inside `async` blocks, so that none starts before it has its permit.
+/// Each call of the wrapped `bucket` is made inside an `async` block, so that it does not start before `request` has
+/// acquired a permit.
 impl Bucket for MeteredBucket {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
         Box::pin(async move {

@@ -30,8 +30,8 @@ pub struct ReplicaMetrics {
     pub replicated_out: Counter,
     /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
-    /// The traffic counters of each topic. An entry remains as long as a topic has this name, even after its last
-    /// replica has left this broker, because a counter must not decrease.
+    /// The traffic counters of each topic, by name. An entry remains until the topic is deleted, even if its last
+    /// replica leaves this broker, because a counter must not decrease.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 
@@ -45,7 +45,7 @@ pub struct ReplicaMeasures {
     pub log_end_offset: Offset,
     /// The high watermark, or `None` if this broker does not lead the partition.
     pub led_until: Option<Offset>,
-    /// Committed records that a follower does not have yet; `None` for other replicas.
+    /// The number of committed records that this replica does not have yet, or `None` if it is not a follower.
     pub lag: Option<Offset>,
     /// The metrics of the partition's records in object storage. Only the leader has them.
     pub remote: Option<RemoteMeasures>,
@@ -55,9 +55,10 @@ pub struct ReplicaMeasures {
 pub struct RemoteMeasures {
     pub log: RemoteLog,
     pub local_start_offset: Offset,
-    /// All local bytes that object storage does not have.
+    /// The bytes of the local log that have not been copied to object storage.
     pub uncopied_bytes: u64,
-    /// The closed segments of a tiered topic that are due for copying, and their bytes.
+    /// The number of a tiered topic's closed segments that are due for copying to object storage. `late_bytes` is their
+    /// total size.
     pub late_segments: usize,
     pub late_bytes: u64,
     /// Whether an open transaction keeps one of the `late_segments` from being copied.

@@ -1,5 +1,5 @@
-//! Writes replicas' offsets to the checkpoint files of their log directories. Only the first checkpoint, the last one,
-//! and one after an error visit all replicas.
+//! Writes replicas' offsets to the checkpoint files of their log directories. A checkpoint normally covers only
+//! recently used replicas. It covers all replicas after startup, at shutdown and after an error.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,18 +12,19 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 
-/// From this level of `raftsman.metadata.version` on, every release can read the change logs of checkpoint files.
+/// The lowest `raftsman.metadata.version` at which all supported releases can read the `.changes` files (change logs)
+/// of checkpoint files.
 const CHANGE_LOG_LEVEL: i16 = 4;
 
 type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
 
-/// Checkpoints all offsets of these replicas, and repeats checkpoints that have failed.
+/// Checkpoints all offsets of these replicas. In a directory whose last checkpoint failed, checkpoints all replicas.
 pub(crate) fn checkpoint_replicas(inner: &Replicas, replicas: &[Arc<Partition>]) {
     let step: Step = |inner, directory, replicas| write_offsets(inner, directory, replicas, false);
     inner.directories.iter().for_each(|directory| run_step(inner, directory, replicas, step));
 }
 
-/// Checkpoints only the log start offsets of these replicas, so that DeleteRecords waits for a single file.
+/// Checkpoints only the log start offsets of these replicas, so that DeleteRecords waits for one file write only.
 pub(crate) fn checkpoint_log_starts(inner: &Replicas, replicas: &[Arc<Partition>]) {
     inner.directories.iter().for_each(|directory| run_step(inner, directory, replicas, write_log_starts));
 }
@@ -39,7 +40,7 @@ pub(crate) fn write_last_checkpoint(inner: &Replicas, directory: &Arc<Directory>
     consolidate_checkpoints(inner, directory);
 }
 
-/// Runs `step` for those of the replicas that are in `directory`.
+/// Runs `step` for those `replicas` that are online in `directory`.
 fn run_step(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partition>], step: Step) {
     if directory.is_offline() {
         return;
@@ -48,8 +49,8 @@ fn run_step(inner: &Replicas, directory: &Arc<Directory>, replicas: &[Arc<Partit
     directory.disk.set_checkpoint_since(Some(inner.core.now()));
     let replicas: Vec<_> = replicas.iter().filter(|replica| replica.is_online_in(directory)).cloned().collect();
     if let Err(error) = step(inner, directory, &replicas) {
-        // The next interval tries again. Nothing is lost: with the older files, recovery after a crash only has more
-        // to check.
+        // Retry with a full checkpoint at the next interval. No data is lost meanwhile: outdated checkpoint files only
+        // make crash recovery scan more.
         directory.needs_full_checkpoint.store(true, Ordering::Release);
         directory.write_failed(&inner.core, &error);
     }
@@ -77,7 +78,7 @@ fn write_offsets(
         entries.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), entry(*recovery_point))));
     }
     drop(unopened);
-    // The entries of a directory that has just failed are incomplete.
+    // Write nothing if the directory has just failed, because `entries` lacks the replicas that have gone offline.
     if directory.is_offline() {
         return Ok(());
     }
@@ -120,8 +121,8 @@ fn write_log_starts(
     Ok(())
 }
 
-/// Merges the log start offsets from the change log into the checkpoint file while a downgrade is possible. An earlier
-/// release does not read the change log, so deleted records could reappear.
+/// Merges the log start offsets from the change log into the checkpoint file, if a downgrade is still possible. An
+/// earlier release does not read the change log, so deleted records could otherwise reappear after a downgrade.
 fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), DirectoryError> {
     if inner.core.image().feature_level(RAFTSMAN_METADATA_VERSION) >= CHANGE_LOG_LEVEL {
         return Ok(());
@@ -129,8 +130,8 @@ fn keep_downgrade_safe(inner: &Replicas, directory: &Directory) -> Result<(), Di
     directory.files.merge_log_start_changes()
 }
 
-/// Schedules a full checkpoint if the replica was removed while it was being checkpointed. The files may list the
-/// replica again, and a full checkpoint drops that entry.
+/// Schedules a full checkpoint if the replica was removed while its offsets were being written. That write may have
+/// left a stale entry in the checkpoint files, which a full checkpoint drops.
 fn detect_removal(directory: &Arc<Directory>, replica: &Partition) {
     if !replica.is_online_in(directory) {
         directory.needs_full_checkpoint.store(true, Ordering::Release);

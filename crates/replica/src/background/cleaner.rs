@@ -52,15 +52,15 @@ impl Cleaner {
         }
     }
 
-    /// Marks the missing cleaner threads as running and returns their indexes. The caller must start
-    /// [`drive`] for each.
+    /// Returns the indexes of the configured cleaner threads that are not running yet, and marks them as running. The
+    /// caller must start a thread with [`drive`] for each index.
     pub fn threads_to_start(&self) -> Vec<usize> {
         let mut state = self.state.lock();
         let wanted = state.threads();
         (0..wanted).filter(|number| state.running.insert(*number)).collect()
     }
 
-    /// Applies new settings, from the next compaction on. `log.cleaner.enable` stays as it is.
+    /// Applies new settings from the next compaction on. A change of `log.cleaner.enable` is ignored.
     pub fn reconfigure(&self, config: CleanerConfig) {
         let mut state = self.state.lock();
         state.config = CleanerConfig { enabled: state.config.enabled, ..config };
@@ -68,7 +68,8 @@ impl Cleaner {
         self.wake.notify_all();
     }
 
-    /// Whether this thread should end, because the cleaner was stopped or has fewer threads now.
+    /// Returns whether this thread should exit, because the cleaner was stopped or `log.cleaner.threads` was lowered.
+    /// If so, removes the thread from `running`.
     fn exit_if_unneeded(&self, thread: usize) -> bool {
         let mut state = self.state.lock();
         let leaves = state.stop || thread >= state.threads();
@@ -97,8 +98,8 @@ impl Cleaner {
         self.ended(&run, &outcome)
     }
 
-    /// Records the outcome of a compaction from [`choose`](Cleaner::choose). Returns whether another may start
-    /// immediately.
+    /// Records the outcome of a compaction that [`choose`](Cleaner::choose) returned. Returns whether the next
+    /// compaction may start without a backoff.
     pub fn ended(&self, run: &CompactionRun, outcome: &Result<(), CompactionError>) -> bool {
         self.state.lock().queue.end(run.partition().at, outcome)
     }
@@ -114,7 +115,7 @@ impl Cleaner {
         Some(CompactionRun::new(partition, self.limits()))
     }
 
-    /// Reserves the next log of the round that is still due.
+    /// Reserves the next log in the `CompactionQueue` that still needs compaction.
     fn next_of_round(&self, inner: &Replicas) -> Option<Arc<Partition>> {
         loop {
             let at = self.state.lock().queue.take_next()?;

@@ -3,11 +3,11 @@ use std::collections::HashSet;
 use raftsman_log::CompactionError;
 use raftsman_types::{StableSort, TopicIdPartition};
 
-/// The order in which logs are compacted. The cleaner looks at all logs once for each round, and
-/// every log that is due then gets one turn.
+/// The order in which logs are compacted. The cleaner works in rounds: it checks all logs at the start of a round, and
+/// then compacts each log that was due once.
 #[derive(Debug, Default)]
 pub(crate) struct CompactionQueue {
-    /// The logs that remain in this round. The last one is compacted next.
+    /// The logs that remain in this round, in reverse order: the last element is compacted next.
     round: Vec<TopicIdPartition>,
     /// Logs that are being compacted.
     busy: HashSet<TopicIdPartition>,
@@ -16,8 +16,8 @@ pub(crate) struct CompactionQueue {
 }
 
 impl CompactionQueue {
-    /// Starts a round with these logs and their dirty ratios. The dirtiest comes first, and those
-    /// that failed come after all others.
+    /// Starts a round with these logs and their dirty ratios. The dirtiest log comes first. Logs whose last compaction
+    /// failed come last.
     pub fn start_round(&mut self, mut due: Vec<(TopicIdPartition, f64)>) {
         let works = |at: &TopicIdPartition| !self.failed.contains(at);
         due.stable_sort_by(|(a, a_ratio), (b, b_ratio)| works(a).cmp(&works(b)).then(a_ratio.total_cmp(b_ratio)));
@@ -28,12 +28,12 @@ impl CompactionQueue {
         self.round.pop()
     }
 
-    /// Reserves a log for compaction; returns false if another thread has it.
+    /// Reserves a log for compaction. Returns false if another thread is compacting the log.
     pub fn begin(&mut self, at: TopicIdPartition) -> bool {
         self.busy.insert(at)
     }
 
-    /// Records the outcome of a compaction. Returns whether another may start immediately.
+    /// Records the outcome of a compaction. Returns whether the next compaction may start without a backoff.
     pub fn end(&mut self, at: TopicIdPartition, outcome: &Result<(), CompactionError>) -> bool {
         self.busy.remove(&at);
         match outcome {
@@ -41,8 +41,8 @@ impl CompactionQueue {
                 self.failed.remove(&at);
                 true
             }
-            // Usually the disk is full. This log is retried later. After its first failure the cleaner continues
-            // immediately, because other logs may need less space, or free some.
+            // The usual cause is a full disk, and the log is retried in a later round. `insert` returns true on a log's
+            // first failure, so the cleaner skips the backoff: other logs may need less space, or free some.
             Err(CompactionError::Storage(_) | CompactionError::Corrupt { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }
@@ -67,7 +67,8 @@ mod tests {
         Err(CompactionError::Storage(StorageError::new("write", "/logs/t-0/0.log.cleaned".as_ref(), source)))
     }
 
-    /// The order of a round of these partitions, each a tenth dirtier than the one before.
+    /// Runs a round of `count` partitions whose dirty ratio grows with the partition index. Returns the compaction
+    /// order.
     fn round(queue: &mut CompactionQueue, count: i32) -> Vec<i32> {
         queue.start_round((0..count).map(|partition| (at(partition), f64::from(partition) / 10.0)).collect());
         std::iter::from_fn(|| queue.take_next()).map(|at| at.partition).collect()

@@ -12,7 +12,7 @@ use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 use crate::wakes::HeldWakes;
 
-/// One group commit: the records that a directory's logs had when it began.
+/// One group commit. It flushes the records that a directory's logs contained when the commit began.
 pub(crate) struct FlushRound {
     core: Arc<Core>,
     directory: Arc<Directory>,

@@ -27,7 +27,7 @@ pub(crate) struct Housekeeping {
     expiration_at: MonotonicTime,
     /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
     copy_at: Option<MonotonicTime>,
-    /// When the next deleted replica has to be removed, as of the last check.
+    /// When the files of the next deleted replica are due for removal. Updated by `remove_retired`.
     removal_at: Option<MonotonicTime>,
     /// The value of `Contact::last_response` when a loss of controller contact was last logged, so that each loss is
     /// logged once. Initially the startup time.
@@ -47,7 +47,7 @@ impl Housekeeping {
         }
     }
 
-    /// When to wake even if no work is queued.
+    /// Returns when the housekeeping thread has to wake up even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
         let others = [self.removal_at, self.copy_at, core.incidents.next_due()];
@@ -94,7 +94,7 @@ impl Housekeeping {
                 directory.check_space();
             }
             let active = Partition::take_active(core);
-            // Future replicas are skipped, because their moves between log directories flush them.
+            // Future replicas are not flushed here, because `DirectoryMove` flushes them.
             let is_current =
                 |it: &&Arc<Partition>| inner.partitions.read().get(&it.at).is_some_and(|own| Arc::ptr_eq(own, it));
             active.iter().filter(is_current).for_each(|replica| replica.flush_or_release());
@@ -134,7 +134,7 @@ impl Housekeeping {
         }
     }
 
-    /// Logs once that no controller responds.
+    /// Logs a warning if controller contact is lost, once per loss.
     fn report_lost_contact(&mut self, core: &Core) {
         let now = core.now();
         let last_response = core.contact.last_response();
@@ -150,8 +150,8 @@ impl Housekeeping {
              compaction are paused");
     }
 
-    /// Removes files of deleted replicas whose delay is over, for a limited time. The remaining files are removed after
-    /// the other work that is due.
+    /// Removes files of deleted replicas whose `file.delete.delay.ms` has passed, for at most `REMOVAL_TIME`. Any
+    /// remaining files are removed in the next housekeeping run.
     fn remove_retired(&mut self, inner: &Replicas) {
         let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
         let until = inner.core.now() + REMOVAL_TIME;
@@ -173,8 +173,8 @@ fn next_copy(core: &Core) -> Option<MonotonicTime> {
     Some(core.now() + until_backup.unwrap_or(Duration::MAX).min(config.task_interval))
 }
 
-/// Probes the followers while no controller responds, because only they can then confirm this broker's
-/// leaders. Fails the requests that wait on a leader that is no longer confirmed.
+/// Probes the followers while no controller responds, because only followers can then confirm that this broker still
+/// leads its partitions. Fails the waiting requests of partitions whose leadership is not confirmed.
 fn check_isolated_leaders(inner: &Replicas) {
     let core = &inner.core;
     let now = inner.core.now();

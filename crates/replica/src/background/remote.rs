@@ -9,7 +9,7 @@ use crate::background::housekeeping::TICK;
 use crate::partition::core::Core;
 use crate::partition::remote::Remote;
 
-/// The minimum and maximum backoff before remote log changes are sent again, if the controller accepted none.
+/// The minimum and maximum backoff before remote log changes are sent again, if the controller accepted none of them.
 const MIN_COMMIT_PAUSE: Duration = Duration::from_millis(20);
 const MAX_COMMIT_PAUSE: Duration = Duration::from_secs(1);
 

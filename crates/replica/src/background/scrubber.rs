@@ -13,8 +13,8 @@ use crate::partition::{Partition, ScrubError};
 use crate::scrub::pacer::{Pacer, SEGMENT_COST_BYTES};
 use crate::scrub::schedule::{ScrubProgress, rank};
 
-/// The delay before scrubbing starts, because a restarted broker needs its disks to catch up. Capped at the scrub
-/// interval.
+/// The delay after startup before scrubbing begins, because a restarted broker needs its disk bandwidth to catch up
+/// with its leaders. Capped at the scrub interval.
 const STARTUP_DELAY: Duration = Duration::from_secs(300);
 /// The longest sleep before the scrubber checks again whether a pass is due, because the wall clock may jump.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
@@ -22,8 +22,8 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// After this many attempts at one segment, the pass continues with the next replica.
 const MAX_ATTEMPTS: usize = 10;
-/// The scrubber pauses at least this many times as long as it has read, so it uses at most a fifth of the disk's
-/// time.
+/// After reading for a time `t`, the scrubber pauses for at least `YIELD_FACTOR * t`. It therefore uses at most a fifth
+/// of the disk's time.
 const YIELD_FACTOR: u32 = 4;
 
 /// Loads a directory's scrub progress and publishes it for status reports. Called before the thread starts.
@@ -67,7 +67,7 @@ struct Pass<'a> {
     total_bytes: u64,
     pacer: Pacer,
     saved_at: Instant,
-    /// Whether a replica was left out, so that the pass does not count as complete.
+    /// Whether this pass has skipped a replica. Such a pass is not recorded as completed.
     has_skipped: bool,
 }
 
@@ -138,7 +138,8 @@ impl<'a> Pass<'a> {
             };
             attempts = 0;
         }
-        // A replica's derived files are rebuilt from its batches, so they are checked only if the batches are intact.
+        // Check the replica's derived files, such as transaction indexes and snapshots, only if its batches are intact,
+        // because corrupt derived files are rebuilt from the batches.
         match is_intact.then(|| replica.scrub_side_files()) {
             Some(Err(ScrubError::Retry(cause))) => self.skip(replica, &cause),
             _ => ControlFlow::Continue(()),

@@ -11,13 +11,13 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 
-/// A journal rotation pauses for `PAUSE` each time it has written this many logs or bytes. Otherwise group commits
-/// would queue behind all its writes to the disk.
+/// A journal rotation sleeps for `PAUSE` each time it has written `MAX_STEP_LOGS` logs or `MAX_STEP_BYTES` bytes.
+/// Otherwise group commits would have to wait for all of the rotation's disk writes.
 const MAX_STEP_LOGS: usize = 8;
 const MAX_STEP_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// One rotation of a journal: writes the journalled batches to their segments, syncs those, and frees the journal
+/// One journal rotation: writes the journalled batches to their segment files, syncs these files, and frees the journal
 /// space.
 pub(crate) struct WriteBehind {
     core: Arc<Core>,
@@ -37,8 +37,8 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
-        // A journalled partition that is not in `replicas` can be skipped. Either it was deleted, or it is being
-        // closed, and `journal_pin` keeps the journal from being released until then.
+        // Skipping a journalled partition that is not in `replicas` is safe. Either the partition was deleted, or it is
+        // being closed, in which case `journal_pin` keeps the journal's entries until the close has finished.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }
@@ -48,8 +48,8 @@ impl WriteBehind {
     pub fn step(&mut self) -> bool {
         // Use at most half of the open file budget, and leave the rest to group commits.
         let has_space = self.unsynced.len() < self.directory.max_logs_per_flush() / 2;
-        // Check `journal_pin` before `is_offline`. If closing a replica fails, the directory goes offline
-        // before the pin is unlocked, so this order never releases the journal after such a failure.
+        // Check `journal_pin` before `is_offline`. If closing a replica fails, the directory goes offline before
+        // `journal_pin` is unlocked. With this order of checks, the journal is never released after such a failure.
         let is_pinned = self.directory.journal_pin.try_lock().is_none();
         if self.directory.is_offline() {
             return false;

@@ -16,19 +16,19 @@ use crate::requests::unavailable::ReplicaUnavailable;
 pub(crate) struct CorruptReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
-    /// Whether the replica's files are intact, but have old messages that cannot be converted. The files are
-    /// kept when the replica is copied again.
+    /// Whether the replica's files are intact, but contain messages of format 0 or 1 that cannot be converted. Such
+    /// files are kept when the replica is copied from its leader again.
     pub is_intact: bool,
 }
 
-/// The recovery points that a log directory's checkpoint had at startup for replicas that were opened in another
-/// directory.
+/// Recovery points that were found at startup in one log directory's checkpoint file, although the replica was opened
+/// in another directory. The `DirectoryId` identifies the directory of the checkpoint file.
 pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
 pub(crate) struct AbsentReplicas {
-    /// Replicas that are lost although their log directory works: they are missing despite an earlier flush,
-    /// or their topic id cannot be read.
+    /// Replicas that are lost although their log directory is online. Either their files are missing although they were
+    /// flushed earlier, or their topic id cannot be read.
     pub gone: BTreeSet<TopicPartition>,
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
@@ -41,7 +41,7 @@ pub(crate) struct AbsentReplicas {
     /// Replicas of deleted or undeleted topics whose files are gone.
     pub files_lost: Mutex<BTreeSet<TopicIdPartition>>,
     pub flushed_elsewhere: FlushedElsewhere,
-    /// Replicas that were opened although the metadata has them in a directory that has failed.
+    /// Replicas that were opened in a working log directory, although the metadata assigns them to a failed directory.
     pub displaced: Mutex<BTreeSet<TopicIdPartition>>,
     pub missing: Mutex<MissingReplicas>,
     pub is_missing_some: AtomicBool,
@@ -52,13 +52,14 @@ pub(crate) struct AbsentReplicas {
 pub struct MissingReplicas {
     /// Replicas that are known to have existed, so their records may be lost.
     pub gone: BTreeSet<TopicIdPartition>,
-    /// Replicas without evidence of data loss: either they were never created, so no record was
-    /// acknowledged while the metadata relied on them, or they exist but may be outdated.
+    /// Replicas without evidence of data loss. Either the replica was never created, so no acknowledged record can
+    /// depend on it, or it exists but may be outdated.
     pub unconfirmed: BTreeSet<TopicIdPartition>,
 }
 
-/// Whether the partition was deleted and then undeleted, and the metadata assumes that this broker has its records
-/// (kept from before the deletion, or replicated since). False during the recovery from an unclean election.
+/// Whether the partition was deleted and then undeleted, and the metadata assumes that this broker has the partition's
+/// records. The records may have been kept from before the deletion, or replicated since. Returns false during the
+/// recovery from an unclean election.
 pub(crate) fn relies_on_old_files(
     image: &MetadataImage,
     at: TopicIdPartition,
@@ -85,8 +86,8 @@ impl AbsentReplicas {
         self.files_lost.lock().remove(&at);
     }
 
-    /// Clears the missing replicas after a new registration. The image with that registration will show which
-    /// replicas the metadata expects on this broker.
+    /// Clears `missing` after the broker has registered again. The set is recomputed from the metadata image that
+    /// contains the new registration.
     pub fn on_registered(&self) {
         self.set_missing(MissingReplicas::default());
     }

@@ -32,8 +32,8 @@ impl AwaitedReplicas {
         self.0.lock().as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Returns the number of awaited replicas, excluding those that `is_hopeless` says cannot catch up. Once the count
-    /// is zero, it stays zero.
+    /// Returns the number of replicas that have yet to rejoin their ISRs, excluding those for which `is_hopeless`
+    /// returns true because they cannot catch up. Once the count is zero, it stays zero.
     pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
         let mut awaited = self.0.lock();
         let awaited = awaited.as_mut()?;
@@ -45,8 +45,9 @@ impl AwaitedReplicas {
     }
 }
 
-/// Whether this broker's replica has yet to rejoin the ISR. Leaderless partitions have nothing to copy, and nothing
-/// depends on a replica that a reassignment is adding, so both are excluded.
+/// Whether this broker's replica has yet to rejoin the ISR. Returns false for a leaderless partition, which has no
+/// leader to copy from. Also returns false for a replica that a reassignment is adding, because nothing depends on it
+/// yet.
 fn is_catching_up(state: &PartitionImage, me: BrokerId) -> bool {
     state.leader.is_some() && state.has_replica(me) && !state.isr.contains(&me) && !state.adding_replicas.contains(&me)
 }

@@ -1,4 +1,4 @@
-//! The logs of partitions without a leader, which heartbeats report to the active controller.
+//! Reports on the local logs of leaderless partitions. Heartbeats send these reports to the active controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 

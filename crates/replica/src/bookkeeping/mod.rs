@@ -1,4 +1,4 @@
-//! What the manager remembers about its replicas, besides the replicas themselves.
+//! State that `ReplicaManager` keeps about its replicas, apart from the `Partition`s themselves.
 
 pub(crate) mod absent;
 pub(crate) mod awaited;

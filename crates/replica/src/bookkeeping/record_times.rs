@@ -4,10 +4,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_types::{MonotonicTime, Offset, TopicIdPartition};
 
-/// The offset that a consumer reads next.
+/// A partition, and the offset that a consumer reads next in it.
 pub(crate) type Position = (TopicIdPartition, Offset);
 
-/// How long an unused record timestamp stays cached. Longer than the usual interval between two requests for metrics.
+/// How long an unused record timestamp stays cached. This is longer than a typical metrics scrape interval.
 const KEPT: Duration = Duration::from_secs(300);
 
 /// A cache of record timestamps that were read from log files, so that a stalled consumer's lag costs only one lookup.
@@ -28,9 +28,9 @@ impl RecordTimes {
         Some(found.time_ms)
     }
 
-    /// Estimates the record timestamp at a consumer's position by using the closest earlier cached timestamp. `unread`
-    /// is the consumer's lag in records. The cached record must be at most `unread / 10` offsets earlier, so that a
-    /// consumer that has caught up does not keep its old lag.
+    /// Estimates the record timestamp at a consumer's position from the closest cached timestamp at an earlier offset.
+    /// `unread` is the consumer's lag in records. The cached record must be at most `unread / 10` offsets earlier, so
+    /// that a consumer that has caught up is not reported with an old timestamp.
     pub fn estimate(&self, (at, offset): Position, unread: i64) -> Option<i64> {
         let earliest = offset.saturating_sub(unread.max(0) / 10);
         self.0.lock().range((at, earliest)..=(at, offset)).next_back().map(|(_, known)| known.time_ms)

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, PartitionImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-/// For each broker, including this one, the partitions that have a replica both there and on this
-/// broker.
+/// Maps each broker to the partitions that have a replica on both that broker and this broker. This broker's own entry
+/// lists all of its partitions.
 #[derive(Default)]
 pub(crate) struct SharedPartitions(BTreeMap<BrokerId, BTreeSet<TopicIdPartition>>);
 
@@ -27,7 +27,7 @@ impl SharedPartitions {
     }
 }
 
-/// Returns the replicas of a partition if `me` is among them, otherwise none.
+/// Returns the partition's replicas if `me` is among them, and otherwise an empty slice.
 fn replicas_with(state: Option<&Arc<PartitionImage>>, me: BrokerId) -> &[BrokerId] {
     state.filter(|state| state.has_replica(me)).map_or(&[], |state| &state.replicas)
 }

@@ -1,9 +1,9 @@
 //! Consumer lag: the number of unconsumed records, and the age of the oldest one.
 //!
-//! The number comes from the replica's state. The age needs the record's timestamp. It comes from
-//! the recent records in memory, from an earlier lookup of the same record, or from the log's files
-//! if they are in the page cache. Any other timestamp is read from the disk after the response, for
-//! the next request. If the consumer has advanced a little by then, that timestamp serves as an estimate.
+//! The number of records comes from the replica's offsets. The age needs the record's timestamp, which comes from the
+//! tail cache, from `RecordTimes`, or from the page cache. If none of these has the timestamp, it is read from disk
+//! after the response and cached for the next request. If the consumer has advanced a little by the next request, the
+//! cached timestamp serves as an estimate.
 
 mod remote;
 
@@ -33,8 +33,8 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 pub struct ConsumerLag {
     /// The number of offsets between the consumer's position and the high watermark.
     pub records: i64,
-    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp, or if the
-    /// timestamp has to be read from disk first. In the second case a later request returns the age.
+    /// The age of the first unread record, or zero if there is none. `None` if the record has no timestamp. Also `None`
+    /// if the timestamp has to be read from disk first, in which case a later request returns the age.
     pub age: Option<Duration>,
 }
 
@@ -52,7 +52,8 @@ impl ReplicaManager {
         for (index, (at, offset)) in positions.iter().enumerate() {
             let Some(partition) = image.partition(*at) else { continue };
             let Some(leader) = partition.leader else { continue };
-            // An in-sync replica knows of all committed records except the very latest.
+            // Compute the lag locally if this broker is in the ISR: its high watermark is at most slightly behind the
+            // leader's.
             match self.partition(*at).filter(|_| partition.isr.contains(&me)) {
                 Some(replica) => {
                     here.push(index);
@@ -146,12 +147,12 @@ impl ReplicaManager {
         };
         let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
         let lag = lag.collect();
-        // The time for disk reads is limited, so positions without an estimate come first.
+        // Disk reads stop after `LATE_LOOKUPS`, so put the positions without an estimate first.
         missing.extend(estimated);
         (lag, missing)
     }
 
-    /// Reads the time of a record from the disk and stores it for the next request.
+    /// Reads a record's timestamp from disk, and caches it in `record_times` for the next request.
     fn find_time(&self, (at, offset): Position) {
         let Some(partition) = self.partition(at) else { return };
         let time_ms = partition.time_of(offset).unwrap_or_else(|cold| partition.time_from_disk(offset, cold));

@@ -10,11 +10,11 @@ use super::{ConsumerLag, Position};
 use crate::partition::core::Core;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
-/// How long a leader may take to respond. The timeout can be short, because metrics are requested again soon.
+/// How long a leader may take to respond. A short timeout is acceptable, because the next metrics scrape retries.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Asks a leader for the consumer lag at these positions. The connection is closed afterwards, because the next request
-/// comes much later.
+/// Asks a leader for the consumer lag at these positions. Each call uses a new connection, because calls are
+/// infrequent.
 pub(super) async fn ask(
     core: &Core,
     leader: BrokerId,

@@ -18,14 +18,13 @@ pub struct HeartbeatOutcome {
     pub unclean_leader_election: Option<bool>,
 }
 
-/// This broker's contact with the controllers, shared by all replicas. [`ControllerContact`] has
-/// the rules.
+/// Tracks this broker's heartbeat session with the controllers. This is a thread-safe wrapper of [`ControllerContact`]
+/// that all replicas share.
 pub(crate) struct Contact {
     rule: Mutex<ControllerContact>,
     session_timeout: Duration,
-    /// When the controller session expires, in microseconds of the replicas' clock, or 0 while this broker is
-    /// known to be fenced or unregistered. It is kept outside the `rule` mutex because every request reads
-    /// it.
+    /// When the controller session expires, in microseconds of `MonotonicTime`, or 0 while this broker is known to be
+    /// fenced or unregistered. The value is kept outside the `rule` mutex because every request reads it.
     live_until: AtomicU64,
     /// Whether unclean elections are allowed for topics without that setting in the metadata. True until a
     /// controller reports otherwise.
@@ -89,8 +88,8 @@ impl Contact {
         self.rule.lock().is_behind()
     }
 
-    /// Whether half a session has passed without a heartbeat response. From then on the followers are probed,
-    /// so that their responses have arrived when the session expires.
+    /// Whether half the session timeout has passed without a heartbeat response. The broker then starts to probe its
+    /// followers, so that they can confirm its leadership before the session expires.
     pub fn is_stale(&self, now: MonotonicTime) -> bool {
         !self.is_live(now + self.session_timeout / 2)
     }
@@ -101,8 +100,8 @@ impl Contact {
         self.rule.lock().may_serve(now, confirmation)
     }
 
-    /// Whether requests that wait for a commit keep waiting. They wait half a session longer than
-    /// [`may_serve`](Self::may_serve) allows new requests.
+    /// Whether requests that already wait for a commit may keep waiting. They get a grace period of half the session
+    /// timeout after [`may_serve`](Self::may_serve) starts to reject new requests.
     ///
     /// The grace period usually covers a controller failover, so that clients do not notice it. Failing all requests
     /// when the session expires would make every client refresh its metadata. librdkafka might send that request to
@@ -125,7 +124,7 @@ impl Contact {
         self.rule.lock().detect_pause(now)
     }
 
-    /// When the housekeeping thread must next check for lost contact or a pause.
+    /// Returns when the housekeeping thread must next check for lost controller contact or a pause of this process.
     pub fn next_pause_check(&self, now: MonotonicTime) -> MonotonicTime {
         if self.is_stale(now) {
             return now + self.session_timeout / 8;
@@ -134,22 +133,25 @@ impl Contact {
         rule.next_pause_check().min(rule.last() + self.session_timeout / 2 + Duration::from_millis(1))
     }
 
-    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
+    /// partitions.
     pub fn is_listening(&self, now: MonotonicTime) -> bool {
         !self.is_live(now) && self.rule.lock().is_listening(now)
     }
 
-    /// Ends the wait after a pause, because this broker now knows what happened during it.
+    /// Ends the wait that [`is_listening`](Self::is_listening) reports, because this broker now knows whether it still
+    /// leads its partitions.
     pub fn stop_listening(&self) {
         self.change(ControllerContact::stop_listening);
     }
 
-    /// Wakes the waiters after a follower has responded to a probe.
+    /// Wakes the callers of [`wait_until`](Self::wait_until) after a follower has responded to a probe.
     pub fn on_probe_response(&self) {
         self.news.notify_waiters();
     }
 
-    /// Waits until `condition` holds. The condition may depend on controllers, followers and the time.
+    /// Waits until `condition` holds. The condition is checked after each heartbeat or probe response, and
+    /// periodically.
     pub async fn wait_until(&self, condition: impl Fn() -> bool) {
         loop {
             let news = self.news.notified();

@@ -11,11 +11,11 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 ///
 /// The reporting methods must not block: they are called from replication tasks and under locks.
 pub trait ControllerLink: Send + Sync + 'static {
-    /// Asks the active controller to change in-sync replicas (KIP-497). At most one call is under
-    /// way at a time, apart from one for a corrupt replica.
+    /// Asks the active controller to change in-sync replicas (KIP-497). At most one call is in flight at a time, plus
+    /// at most one call on behalf of a corrupt replica.
     ///
-    /// The implementation sets a deadline of a few seconds at most. It does not repeat a request
-    /// whose outcome is unknown: the leader's state machine does.
+    /// The implementation must time out within a few seconds. It must not retry a request whose outcome is unknown,
+    /// because the leader's state machine handles retries.
     fn alter_partition(&self, changes: Vec<IsrChange>)
     -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>>;
 
@@ -23,7 +23,7 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// for each request, in order. The same deadline applies as for [`alter_partition`](Self::alter_partition), and at
     /// most one call is under way at a time.
     ///
-    /// The default suits brokers without object storage, which never ask.
+    /// The default implementation rejects all requests. Brokers without object storage never call this method.
     fn alter_remote_logs(
         &self,
         requests: Vec<RemoteLogRequest>,
@@ -39,13 +39,13 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// flush in it failed.
     fn directory_offline(&self, directory: DirectoryId);
 
-    /// Reports the log directory of a replica. `actual` is the directory that holds the replica, or would
-    /// hold it if the directory had not failed. `recorded` is the directory in the metadata, or zero if there
-    /// is none yet. The controller must be told if the two differ (KIP-858), even after `actual` has failed.
-    /// Must not block.
+    /// Reports the log directory of a replica. `actual` is the directory that holds the replica, or would hold it if
+    /// the directory had not failed. `recorded` is the directory in the metadata, or `DirectoryId::ZERO` if none is
+    /// assigned yet. If the two differ, the implementation must tell the controller (KIP-858), even after `actual` has
+    /// failed. Must not block.
     ///
-    /// The default does nothing. That suits brokers with a single log directory that does not fail:
-    /// the controller knows it from their registration.
+    /// The default implementation does nothing. That is enough for a broker with a single log directory that never
+    /// fails, because the controller knows this directory from the broker's registration.
     fn report_replica_directory(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         let _ = (at, actual, recorded);
     }
@@ -63,11 +63,12 @@ pub struct IsrChange {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election (KIP-704).
     pub recovered: bool,
-    /// The last epoch in the leader's log, if the leader asks for a higher leader epoch instead of
-    /// a new ISR.
+    /// The last leader epoch in the replica's log. Set only if the request asks for a leader epoch above this one
+    /// instead of a new ISR.
     pub log_epoch: Option<LeaderEpoch>,
-    /// A broker with an intact replica, set if the sender's replica is corrupt. A leader names the broker
-    /// that should take over. A follower names its leader, and thereby asks to leave the ISR.
+    /// A broker with an intact replica, set only if the sender's replica is corrupt. A corrupt leader names the broker
+    /// that should become leader. A corrupt follower names its current leader, which asks the controller to remove the
+    /// follower from the ISR.
     pub intact_replica: Option<BrokerId>,
 }
 
@@ -79,7 +80,7 @@ pub struct IsrChangeResult {
     pub error: ErrorCode,
 }
 
-/// Why a request has no response for any of its changes.
+/// Why a whole request to the controller failed, so that there are no results for individual changes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IsrChangeFailure {
     /// The request has no effect: it reached no active controller, or was rejected as a whole.

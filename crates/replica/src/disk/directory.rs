@@ -41,19 +41,20 @@ pub(crate) trait DirectoryOwner: Sized {
 pub(crate) struct Directory<O: DirectoryOwner> {
     pub id: DirectoryId,
     pub path: PathBuf,
-    /// Access to the directory's files, except for those inside partitions.
+    /// Access to the directory's own files, such as checkpoints and the journal, but not to the files of partitions.
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
-    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. Journal space is not
-    /// released meanwhile, because the journal may have the only copy of those replicas' last records.
+    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. While this mutex is held,
+    /// journal space is not released, because the journal may have the only copy of those replicas' last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
-    /// Whether a thread is checking that another disk works while this one hangs.
+    /// Whether this directory's disk hangs and a `disk-probe` thread is checking whether another disk still works.
     pub is_compared: AtomicBool,
     pub generation: Generation,
-    /// Whether the next checkpoint has to cover all replicas: the files may lack some, or list some that are gone.
+    /// Whether the next checkpoint has to cover all replicas, because the checkpoint files may have missing or stale
+    /// entries.
     pub needs_full_checkpoint: AtomicBool,
     /// Recovery points of replicas that had been flushed but could not be opened. They stay in the checkpoint file, as
     /// proof for the next startup that these replicas existed.
@@ -116,7 +117,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.files.file_system().io_threads()
     }
 
-    /// Whether the disk has blocked a call for so long that the broker should continue without it.
+    /// Whether a disk operation has been blocked for so long that this directory should be taken offline.
     pub fn is_hung(&self, now: MonotonicTime) -> bool {
         self.io_threads().is_some_and(|threads| self.disk.is_hung(now, threads.longest_wait()))
     }
@@ -153,7 +154,7 @@ impl<O: DirectoryOwner> Directory<O> {
         space.map_or(true, |space| space.free >= self.space.reserve_of(space.total) + bytes)
     }
 
-    /// Whether clients' writes were rejected at the last disk space check.
+    /// Whether the last disk space check found too little space for clients' writes.
     pub fn is_full(&self) -> bool {
         self.space.last_level() < SpaceLevel::Sufficient
     }
@@ -173,7 +174,7 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Handles a failed write of one of the directory's own files.
+    /// Handles a failed write of a directory-level file, such as a checkpoint file.
     pub fn write_failed(self: &Arc<Self>, owner: &O, error: &DirectoryError) {
         if error.is_out_of_space() {
             self.out_of_space();
@@ -184,7 +185,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Takes the directory offline if it has disappeared. Writes do not reveal that, because open files stay writable.
+    /// Takes the directory offline if its `meta.properties` has disappeared. Appends do not detect a vanished
+    /// directory, because open files stay writable.
     pub fn check_presence(self: &Arc<Self>, owner: &O) {
         match self.files.has_meta_properties() {
             Ok(false) if self.had_meta_properties => {
@@ -199,8 +201,8 @@ impl<O: DirectoryOwner> Directory<O> {
         self.check_space_for(0);
     }
 
-    /// Checks the disk space for a write of `bytes`. To avoid rejecting the write, this thread first removes deleted
-    /// replicas and redundant quarantined files if space is short.
+    /// Checks the disk space for a write of `bytes`. If space is short, first removes the files of deleted replicas and
+    /// redundant quarantined files, so that the write need not be rejected.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
         let permit = || self.owner.upgrade()?.deletion_permit();
         let make_space = || {
@@ -217,7 +219,7 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.mark_exhausted(&self.path);
     }
 
-    /// The error for a client whose write was rejected.
+    /// Returns the error for a client's write that was rejected because the disk is full.
     pub fn disk_full_error(&self) -> AppendError {
         AppendError::DiskFull {
             directory: self.path.display().to_string(),
@@ -237,14 +239,15 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// How many logs may be flushed together. Each keeps its files open until all are synced.
+    /// Returns how many logs may be flushed together. The open file limit bounds this number, because each log keeps
+    /// its files open until all the logs are synced.
     pub fn max_logs_per_flush(&self) -> usize {
         let bound = self.files.file_system().open_files().map_or(usize::MAX, |files| files.limit() / 2);
         bound.max(MIN_FLUSHED_TOGETHER)
     }
 
-    /// Handles a failed change of a log: the disk is full, too many files are open, or the disk is
-    /// broken.
+    /// Handles an error of a log operation. Takes the directory offline, unless the disk is full or too many files are
+    /// open.
     pub fn log_failed(self: &Arc<Self>, owner: &O, error: &LogError) {
         if error.is_out_of_files() {
             self.out_of_files(owner, error);
@@ -256,8 +259,8 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns whether
-    /// their original paths can be reused.
+    /// Renames the directories of deleted replicas, and schedules the removal of their files after `delay`. Returns
+    /// whether the original paths can be reused.
     pub fn retire(self: &Arc<Self>, owner: &O, replicas: &[PathBuf], delay: Duration) -> bool {
         let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(owner, error)) else {
             return false;
@@ -283,9 +286,9 @@ impl<O: DirectoryOwner> Directory<O> {
         true
     }
 
-    /// Takes the directory offline until the broker restarts. After a failed write or flush the state of the
-    /// disk is unknown, and a second try may only seem to succeed. The housekeeping thread takes the
-    /// partitions offline, because the caller may hold a partition's lock.
+    /// Takes the directory offline until the broker restarts. After a failed write or flush the state of the disk is
+    /// unknown, and a retry could report success although data was lost. The partitions go offline later, on the
+    /// housekeeping thread, because the caller may hold a partition's lock.
     pub fn fail(self: &Arc<Self>, owner: &O, reason: &dyn std::fmt::Display) {
         if self.offline.swap(true, Ordering::AcqRel) {
             return;

@@ -4,9 +4,9 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The minimum time between two group commits while no ack waits for them. The first record after an idle
-/// period is still flushed immediately, because consumers wait for the high watermark. Without this interval
-/// a stream of single records would be flushed every few records.
+/// The minimum time between two group commits while no ack waits for them. Without this interval, a stream of single
+/// records would cause a flush every few records. The first record after an idle period is still flushed immediately,
+/// because consumers wait for the high watermark.
 const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl<T> FlushQueue<T> {
         }
     }
 
-    /// Ends the thread once it has flushed what is queued now.
+    /// Makes the flush thread exit once it has flushed the partitions that are already queued.
     pub fn stop(&self) {
         self.state.lock().stop = true;
         self.wake.notify_one();

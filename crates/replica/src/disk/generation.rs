@@ -7,16 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
-/// How much the generation rises when the broker registers. The original of a restored directory may have reached
-/// generations that it never reported. The step is large enough for the restored directory to pass those, so the
-/// original is detected as stale if it returns.
+/// How much the generation rises when the broker registers. If a directory was restored from a backup, the original
+/// directory may have reached generations that it never reported. This step takes the restored directory past those
+/// generations, so that the original is detected as stale if it is ever used again.
 const REGISTRATION_STEP: u64 = 1_000_000;
 
 pub(crate) struct Generation {
-    /// The value on disk. Only this value is reported.
+    /// The generation that is stored on disk. Only this value is reported to the controller.
     stored: AtomicU64,
-    /// The value to store next, or `None` until the broker has registered. Otherwise restarts alone could raise a stale
-    /// directory to the generation that the controllers have recorded. The mutex is held during the write.
+    /// The generation to store next. The mutex is held during the write. The value is `None` until the broker has
+    /// registered, because otherwise repeated restarts could raise a stale directory to the generation that the
+    /// controllers have recorded.
     next: Mutex<Option<u64>>,
 }
 
@@ -29,8 +30,8 @@ impl Generation {
         self.stored.load(Ordering::Acquire)
     }
 
-    /// Enables `advance` after a registration. The next generation will exceed `remembered`, the controllers'
-    /// last known one.
+    /// Enables `advance` after a registration. The next generation will exceed `remembered`, which is the generation
+    /// that the controllers have recorded for this directory.
     pub fn begin(&self, remembered: u64) {
         *self.next.lock() = Some(remembered.max(self.stored()).saturating_add(REGISTRATION_STEP));
     }

@@ -11,8 +11,8 @@ use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
-    /// The kept replicas. The mutex is held while a topic's files are discarded, so that no other thread
-    /// finds the disk full meanwhile.
+    /// The kept replicas. `make_space` holds the mutex while it discards a topic's files, so that a concurrent writer
+    /// waits for the freed space instead of finding the disk full.
     replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
     /// Replicas that were discarded to free disk space, and have yet to be reported to the controller.
     given_up: Mutex<Vec<TopicIdPartition>>,
@@ -35,12 +35,12 @@ impl KeptReplicas {
         self.replicas.lock().is_empty()
     }
 
-    /// Removes a replica from the list. The caller has to rename its directory.
+    /// Stops tracking a kept replica and returns it. The caller has to rename the replica's directory.
     pub fn take(&self, at: TopicIdPartition) -> Option<KeptPartition> {
         self.replicas.lock().remove(&at)
     }
 
-    /// Returns the kept replicas of one topic, or of all.
+    /// Returns the kept replicas of `topic`, or of all topics if `topic` is `None`.
     pub fn list(&self, topic: Option<TopicId>) -> Vec<TopicIdPartition> {
         let replicas = self.replicas.lock();
         topic.map_or_else(|| replicas.keys().copied().collect(), |topic_id| of_topic(&replicas, topic_id))
@@ -91,7 +91,7 @@ fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: Topi
 /// Schedules the removal of the files of replicas that are no longer in `KeptReplicas`.
 pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
     let paths = files.retire_kept_partitions(replicas).unwrap_or_else(|error| {
-        // Even a rename can fail on a full disk.
+        // A rename can fail on a full disk, so fall back to removing the files under their current paths.
         tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
         replicas.iter().map(|kept| files.kept_path(kept)).collect()
     });

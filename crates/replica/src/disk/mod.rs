@@ -22,15 +22,15 @@ pub(crate) fn recorded_directory(state: &PartitionImage, broker: BrokerId) -> Op
     state.directories.get(index).copied()
 }
 
-/// Logs a failed sync at debug level. The flush ticket also stores the error, and the partition's log decides
-/// whether it matters: a file may be missing because the log was truncated or deleted meanwhile.
+/// Logs a failed sync at debug level only. The flush ticket stores the error, and `Log::complete_flush` decides whether
+/// it matters. For example, a file may be missing only because the log was truncated or deleted meanwhile.
 pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
     if let Err(error) = outcome {
         tracing::debug!("a sync failed: {error}");
     }
 }
 
-/// The maximum number of times that one read loads missing data into the page cache and retries. A read may
-/// need an index entry, a batch header and the batches. If it needs more attempts, the data is not staying in
-/// the page cache, and the read falls back to blocking I/O.
+/// The maximum number of times that one read loads missing data into the page cache and retries. A read may need
+/// separate loads for an index entry, a batch header and the batches. A read that exceeds this limit falls back to
+/// blocking I/O, because its data is evidently being evicted again.
 pub(crate) const MAX_COLD_READS: usize = 6;

@@ -13,7 +13,7 @@ use super::retired::RetiredReplicas;
 pub(crate) struct Entry {
     pub files: Quarantined,
     pub bytes: u64,
-    /// The last offset and the leader epoch of a corrupt replica, once they have been read.
+    /// The last offset and leader epoch in a corrupt replica's log, or `None` if they have not been read.
     pub last_batch: Option<(Offset, LeaderEpoch)>,
     /// Whether a verified copy of all the entry's records exists, so that the entry may be deleted on a full disk.
     pub is_redundant: bool,
@@ -23,7 +23,7 @@ pub(crate) struct Entry {
 pub(crate) struct Quarantine(Mutex<Vec<Entry>>);
 
 impl Quarantine {
-    /// Loads the quarantine entries that earlier processes have left on disk.
+    /// Loads the quarantine entries that exist on disk at startup.
     pub fn load(&self, files: &LogDirectory) -> Result<(), DirectoryError> {
         files.quarantined()?.into_iter().for_each(|quarantined| self.insert(files, quarantined));
         Ok(())
@@ -44,7 +44,8 @@ impl Quarantine {
         }
         let path = files.quarantine_path(&quarantined);
         if let Err(error) = create(&path, &quarantined) {
-            // Entries of any kind but `Corrupt` are copies whose originals still exist, so they are safe to remove.
+            // Remove the incomplete entry, unless its kind is `Corrupt`. Only the other kinds are copies whose
+            // originals still exist.
             if kind != QuarantineKind::Corrupt
                 && let Err(error) = fs.remove_directory(&path)
             {

@@ -1,5 +1,5 @@
-//! Directories of deleted replicas. They are renamed and stay for `file.delete.delay.ms`, so that
-//! deleting a topic does not wait until gigabytes are unlinked.
+//! The directories of deleted replicas. A directory is renamed immediately and removed after `file.delete.delay.ms`, so
+//! that deleting a topic does not wait for gigabytes to be unlinked.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ const MAX_FILES_PER_STEP: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct RetiredReplicas {
-    /// The directories, with the time of their removal.
+    /// The renamed directories, each with the time at which its removal is due.
     waiting: Mutex<BTreeSet<(MonotonicTime, PathBuf)>>,
     /// Serializes file removal between the housekeeping thread and writers that need the disk space immediately.
     removing: Mutex<()>,

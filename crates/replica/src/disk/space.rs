@@ -5,10 +5,12 @@ use raftsman_log::fs::FileSystem;
 
 /// Caps the reserved disk space (`log.dirs.reserved.bytes`) at 1/20 of the volume.
 const RESERVE_PART: u64 = 20;
-/// The most bytes to write before the next free space check, even on an empty disk: other programs may fill it, too.
+/// The maximum number of bytes written between two free space checks. The limit applies even on an empty disk, because
+/// other programs may fill the disk.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
-/// Deleted replicas are removed early when the free space beyond the reserve falls below a margin. The margin is 1/100
-/// of the volume, capped at `CHECK_EVERY_BYTES`, but is at least a tenth of the reserve.
+/// The files of deleted replicas are removed early when the free space beyond the reserve falls below a margin. The
+/// margin is the volume's size divided by this number, capped at `CHECK_EVERY_BYTES`. The margin is never less than a
+/// tenth of the reserve.
 const MARGIN_PART: u64 = 100;
 
 /// The value of `free_bytes` before the first check. No volume is this large.
@@ -20,7 +22,7 @@ const UNKNOWN: u64 = u64::MAX;
 pub(crate) enum SpaceLevel {
     /// Almost no space is left: no records are written.
     Exhausted = 0,
-    /// Only the reserve is left. Clients' writes are rejected; the broker's own continue.
+    /// Only the reserved space is left. Clients' writes are rejected, but the broker's internal writes continue.
     Reserve = 1,
     /// Enough for all writes.
     Sufficient = 2,
@@ -29,8 +31,8 @@ pub(crate) enum SpaceLevel {
 /// Reserves a part of a volume for metadata, group offsets, followers that are catching up, and compaction (which needs
 /// some space before it frees more).
 ///
-/// The volume is checked before enough has been written to reach the reserve, and before every
-/// write once the reserve is in use. Writes are therefore accepted again as soon as there is space.
+/// Free space is checked again before enough bytes have been written to reach the reserve. Once the reserve is in use,
+/// it is checked before every write, so that writes are accepted again as soon as there is space.
 #[derive(Debug)]
 pub(crate) struct DiskSpace {
     reserve_bytes: u64,
@@ -80,11 +82,11 @@ impl DiskSpace {
         self.set_level(SpaceLevel::Exhausted, directory);
     }
 
-    /// Checks the volume. If its free space cannot be read, the last result stays: a write that
-    /// fails will show that the disk is full.
+    /// Measures the volume's free space and returns the new level. If the free space cannot be read, returns the
+    /// previous level; a full disk is then detected when a write fails.
     ///
-    /// While a write of `bytes` would come close to the reserve, `make_space` is called until it returns
-    /// false.
+    /// If a write of `bytes` would come close to the reserve, first calls `make_space` repeatedly, until there is
+    /// enough space or `make_space` returns false.
     pub fn check(
         &self,
         fs: &dyn FileSystem,
@@ -106,8 +108,8 @@ impl DiskSpace {
                 break (space, reserve);
             }
         };
-        // Slightly more than the reserve has to be free before clients may write again. Otherwise writes would be
-        // accepted and rejected in turns.
+        // Hysteresis: once clients' writes were rejected, 10% more than the reserve has to be free before they are
+        // accepted again. Otherwise the level would flap.
         let needed = if self.last_level() == SpaceLevel::Sufficient { reserve } else { reserve + reserve / 10 };
         let level = match space.free {
             free if reserve > 0 && free < reserve / 2 => SpaceLevel::Exhausted,

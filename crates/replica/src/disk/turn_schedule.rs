@@ -5,7 +5,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The longest wait between journal rotations under load. Each segment then gets few and large writes.
+/// The longest wait between journal rotations under load. A long wait gives each segment few, large writes.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
 /// A journal is rotated once it has been idle for this long. The delay is short, so that tools that read segment
 /// files soon see new records.
@@ -21,7 +21,7 @@ pub(crate) struct TurnSchedule {
 
 #[derive(Default)]
 struct ScheduleState {
-    /// The first and the last use of the journal since its last rotation.
+    /// When the journal was first and last used since its last rotation.
     used: Option<(MonotonicTime, MonotonicTime)>,
     is_crowded: bool,
     not_before: Option<MonotonicTime>,

@@ -8,19 +8,20 @@ use crate::disk::writes::{DiskWrites, PendingWrite};
 
 /// The longest time that a disk has to work normally after a stall before it is trusted again.
 const MAX_PROBATION: Duration = Duration::from_secs(30);
-/// A disk counts as hung after this many times the stall timeout. Failing a directory cannot be undone
-/// without a restart, so this timeout is longer than the one for fencing the broker.
+/// A disk counts as hung, and its directory may be taken offline, after this multiple of the stall timeout. A stall
+/// only fences the broker, but an offline directory stays offline until a restart, so it gets the longer timeout.
 const HUNG_FACTOR: u32 = 5;
 
 /// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when
 /// a group commit begins, makes progress and ends.
 ///
 /// A disk counts as stalled after `max_wait` without progress. The broker then asks to be fenced, because the disk
-/// delays acks on leaders and in-sync followers alike. A recovered disk still counts as stalled for as long as the
-/// stall lasted, up to [`MAX_PROBATION`], so that repeated stalls do not cause a failover each.
+/// delays acks on leaders and in-sync followers alike. After the disk recovers, it still counts as stalled for a
+/// probation period, so that repeated stalls do not each cause a failover. The probation lasts as long as the stall
+/// did, up to [`MAX_PROBATION`].
 ///
-/// A long gap between checks does not count as a stall. The disk is checked with every heartbeat, so a gap
-/// means that this process was paused (or sent no heartbeats, and is fenced for that).
+/// A long gap between two calls of `is_stalled` does not count as a stall. Every heartbeat makes such a call, so a gap
+/// means that this process was paused, or that it sent no heartbeats and is fenced anyway.
 #[derive(Debug)]
 pub(crate) struct DiskWatch {
     max_wait: Duration,
@@ -66,8 +67,8 @@ impl DiskWatch {
         self.writes.begin(now)
     }
 
-    /// Whether a write had been blocked for too long at the last check. Another write would block,
-    /// too.
+    /// Whether the last call of `is_stalled` found a write that had been blocked for `max_wait`. If so, a new write
+    /// would probably block too.
     pub fn is_write_stuck(&self) -> bool {
         self.writes.is_stuck()
     }
@@ -107,27 +108,28 @@ impl DiskWatch {
         self.state.lock().checkpoint_since = since;
     }
 
-    /// Whether the disk did not respond at the last check. False for a disk that responds again but still
-    /// counts as stalled.
+    /// Whether the last call of `is_stalled` found an operation that had been waiting for `max_wait`. Unlike
+    /// `is_stalled`, this is false during the probation period after a stall.
     pub fn is_unresponsive(&self) -> bool {
         self.state.lock().is_unresponsive
     }
 
-    /// Whether a flush, a checkpoint or another call has waited for so long that the directory should fail.
+    /// Whether a disk operation has been waiting for so long that the directory should be taken offline. `longest_call`
+    /// is the longest current wait on the directory's I/O threads.
     pub fn is_hung(&self, now: MonotonicTime, longest_call: Duration) -> bool {
         let state = self.state.lock();
         let waiting = [state.waits_since, state.checkpoint_since, state.stuck_since].into_iter().flatten();
         waiting.map(|since| state.waited(since, now)).fold(longest_call, Duration::max) >= self.max_wait * HUNG_FACTOR
     }
 
-    /// Notices a gap between checks that is so long that this process must have been paused.
+    /// Sets `resumed_at` if the last stall check was so long ago that this process must have been paused.
     fn notice_gap(&self, state: &mut WatchState, now: MonotonicTime) {
         if state.checked_at.is_some_and(|checked_at| now.since(checked_at) >= self.max_wait) {
             state.resumed_at = Some(now);
         }
     }
 
-    /// How long the disk has to work normally after a stall.
+    /// Returns how long the disk still counts as stalled after a stall that lasted for `took`.
     fn probation(&self, took: Duration) -> Duration {
         took.clamp(self.max_wait, MAX_PROBATION.max(self.max_wait))
     }
@@ -179,7 +181,7 @@ mod tests {
         MonotonicTime::from_millis(ms)
     }
 
-    /// Checks every 200 ms, as heartbeats do, up to `ms`.
+    /// Calls `DiskWatch::is_stalled` every 200 ms up to the time `ms`, as heartbeats do. Returns the last result.
     fn is_stalled(watch: &DiskWatch, ms: u64) -> bool {
         let checked_at = watch.state.lock().checked_at.unwrap_or_default().as_millis();
         for look in (checked_at..ms).step_by(200).skip(1) {
@@ -261,12 +263,12 @@ mod tests {
         assert!(!is_stalled(&watch, 100));
         watch.on_flush_start(at(110));
         let write = watch.begin_write(at(110));
-        // The process is paused until 9000. The flush and the write return as it continues, before
-        // the next check.
+        // The process is paused until 9000 ms. The flush and the write complete when it resumes, before the next stall
+        // check.
         watch.on_flush_end(at(9000));
         drop(write);
         assert!(!watch.is_stalled(at(9001), Path::new("data")));
-        // The same again, but this time the disk really stalls.
+        // The process is paused again, until 20,000 ms, but this time the disk stays blocked afterwards.
         watch.on_flush_start(at(9100));
         let _write = watch.begin_write(at(9100));
         assert!(!watch.is_stalled(at(20_000), Path::new("data")));

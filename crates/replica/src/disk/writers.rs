@@ -1,7 +1,7 @@
 //! The threads that write a log directory's large appends while its flush thread syncs earlier ones.
 //!
-//! Writers only save the flush thread work. They never sync and never advance an offset, and a flush writes whatever
-//! they have not written yet. Durability therefore does not depend on whether or when a writer runs.
+//! The writer threads are only an optimization. They never sync and never advance an offset, and a flush writes
+//! whatever they have not written yet. Durability therefore does not depend on whether or when a writer runs.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Sender, channel};
@@ -42,7 +42,8 @@ impl Writers {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// Queues a job for one writer, which is started by its first job. A stopped writer drops the job.
+    /// Queues a job for the writer thread `index`, and starts that thread if necessary. If the writer has been stopped,
+    /// the job is dropped.
     pub fn queue(&self, index: usize, job: Job) {
         let mut writer = self.threads[index].lock();
         if matches!(*writer, Writer::Unused) {

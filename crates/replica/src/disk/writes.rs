@@ -8,7 +8,7 @@ const FREE: u64 = 0;
 
 /// Tracks the start time of each write in progress on a log directory's disk.
 ///
-/// Each write takes a slot without a lock, because an append may take only a microsecond.
+/// Each write claims a slot with an atomic operation instead of a lock, because an append may take only a microsecond.
 #[derive(Debug)]
 pub(crate) struct DiskWrites {
     /// The start time of each write in milliseconds, plus one so that 0 can mark a free slot.
@@ -18,7 +18,7 @@ pub(crate) struct DiskWrites {
     stuck: AtomicBool,
 }
 
-/// A write that is under way until this is dropped.
+/// A guard that marks a write as in progress until the guard is dropped.
 pub(crate) struct PendingWrite<'a> {
     writes: &'a DiskWrites,
     slot: Option<usize>,

@@ -32,8 +32,8 @@ impl DataWaker {
 }
 
 impl DataWaiter {
-    /// From now on, every commit in this partition and every change of its leader wakes the waiter.
-    /// Read the partition after this call: earlier commits do not wake it.
+    /// Makes every later commit and leader change in partition `at` wake this waiter. Read the partition after this
+    /// call, because earlier commits do not wake the waiter.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition, number: u32) {
         let found = replicas.partition(at);
         if let (Some(watched), Some(found)) = (self.watched.get(&number), &found)
@@ -64,8 +64,8 @@ impl DataWaiter {
         self.changed.arrived().await;
     }
 
-    /// The numbers of the partitions that have changed since the last call. It may include a
-    /// partition that was forgotten meanwhile.
+    /// Returns the numbers, as passed to [`watch`](Self::watch), of the partitions that have changed since the last
+    /// call. The result may include a partition that is no longer watched.
     pub fn take_changed(&self) -> HashSet<u32> {
         self.changed.take()
     }

@@ -1,4 +1,4 @@
-//! What heartbeats report about slow and stalled disks, and the failure of a directory whose disk hangs.
+//! Detects slow and stalled disks for heartbeats, and takes a log directory offline if its disk hangs.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use crate::ReplicaManager;
 use crate::partition::core::{Core, Directory};
 
 impl ReplicaManager {
-    /// Returns the file system and path of each online log directory. Use these file systems for access,
-    /// because their calls fail instead of blocking forever on a hung disk.
+    /// Returns the file system and path of each online log directory. Access the directories through these file
+    /// systems, because their calls fail instead of blocking forever on a hung disk.
     pub fn online_file_systems(&self) -> Vec<(Arc<dyn FileSystem>, PathBuf)> {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
         online.map(|directory| (Arc::clone(directory.files.file_system()), directory.path.clone())).collect()
@@ -27,8 +27,8 @@ impl ReplicaManager {
     }
 
     /// Whether the controller may compare this broker's latency with that of other brokers, to detect a slow broker.
-    /// Returns false while the broker catches up after startup: its flushes are slow then, and a demotion would keep it
-    /// from becoming ready.
+    /// Returns false while the broker catches up after startup. Its flushes are slow during that time, and being
+    /// demoted as a slow broker would keep it from becoming ready.
     pub fn is_comparable(&self) -> bool {
         let has_unusable_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();
         self.inner.awaited.is_empty() || (has_unusable_disk() && self.catching_up() == Some(0))
@@ -39,8 +39,7 @@ impl ReplicaManager {
     pub fn has_stalled_disk(&self) -> bool {
         let now = self.inner.core.now();
         let directories = self.inner.directories.iter().filter(|directory| !directory.is_offline());
-        // Checks every disk and does not stop at the first stalled one, because each check also
-        // logs a change.
+        // Use `count` instead of `any`, because `is_stalled` has to run for every disk to log state changes.
         let stalled = directories.filter(|directory| directory.disk.is_stalled(now, &directory.path));
         let stalled = stalled.count() > 0;
         self.fail_waiters_of_stuck_writes();
@@ -48,20 +47,19 @@ impl ReplicaManager {
         stalled
     }
 
-    /// Fails the directories whose disks hang.
+    /// Checks all disks, and takes the log directories with hung disks offline.
     pub fn check_disks(&self) {
         self.has_stalled_disk();
     }
 
-    /// Returns a watch channel that becomes true when a write has blocked for so long that the disk counts as
-    /// stalled, and false when the write returns. Meanwhile the writing thread is blocked, with every task on
-    /// it.
+    /// Returns a watch channel that becomes true when a write has blocked for so long that the disk counts as stalled,
+    /// and false when the write returns. While the value is true, the writing thread and every task on that thread are
+    /// blocked.
     pub fn stuck_writes(&self) -> watch::Receiver<bool> {
         self.inner.stuck_writes.subscribe()
     }
 
-    /// Fails the requests that wait on replicas in directories with a blocked write. Repeated at
-    /// every check.
+    /// Fails the requests that wait on replicas in directories with a blocked write. Runs at every disk check.
     fn fail_waiters_of_stuck_writes(&self) {
         let any = self.inner.directories.iter().any(|directory| directory.is_write_stuck());
         if any {
@@ -72,8 +70,8 @@ impl ReplicaManager {
         self.inner.stuck_writes.send_if_modified(|stuck| std::mem::replace(stuck, any) != any);
     }
 
-    /// Fails each directory whose disk hangs while another one works. If all disks hang, the cause is
-    /// probably the host, and the broker waits for the host to recover.
+    /// Takes each directory offline whose disk hangs while another directory's disk works. If all disks hang, the cause
+    /// is probably the host, so no directory is taken offline.
     fn fail_hung_directories(&self, now: MonotonicTime) {
         let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());
         for hung in online().filter(|directory| directory.is_hung(now)) {
@@ -92,8 +90,8 @@ impl ReplicaManager {
     }
 }
 
-/// Fails the `hung` directory if `other` completes a flush in time. The flush is needed because an idle directory may
-/// look healthy although it is on the same disk.
+/// Takes the `hung` directory offline if a synced write to `other` completes in time. This test write is needed because
+/// an idle directory looks healthy even if it is on the same hung disk.
 fn fail_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     let began = core.now();
     let generation = other.generation.stored();

@@ -1,4 +1,4 @@
-//! What this broker's leaders may tell clients while no controller responds.
+//! Decides whether this broker may still act as a partition's leader while no controller responds.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -31,7 +31,7 @@ impl ReplicaManager {
     }
 
     /// Records that the controllers no longer know this broker's registration, so other brokers may lead its
-    /// partitions. The broker stays deposed until it has registered again.
+    /// partitions. The broker does not serve as a leader until it has registered again.
     pub fn on_deposed(&self) {
         self.inner.core.contact.depose();
     }
@@ -44,9 +44,9 @@ impl ReplicaManager {
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
     }
 
-    /// If this process has just resumed from a pause, returns a future that completes once it is known
-    /// whether this broker's leaders were replaced, or after a short timeout. Otherwise returns `None`.
-    /// Requests that are handled before the future completes might wrongly report a lost leadership.
+    /// If this process has just resumed from a pause, returns a future that completes once the broker knows whether it
+    /// still leads its partitions, or after a short timeout. Otherwise returns `None`. Requests that are handled before
+    /// the future completes might wrongly report a lost leadership.
     pub fn listening(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
         self.is_listening().then(|| {
             let core = Arc::clone(self.core());
@@ -54,7 +54,8 @@ impl ReplicaManager {
         })
     }
 
-    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
+    /// partitions.
     pub(crate) fn is_listening(&self) -> bool {
         let core = self.core();
         if core.contact.is_live(core.now()) {
@@ -67,8 +68,8 @@ impl ReplicaManager {
         core.contact.is_listening(core.now())
     }
 
-    /// Handles a follower's response to a probe. After a process pause, requests stop waiting once the
-    /// followers have confirmed all of this broker's leaders.
+    /// Handles a follower's response to a probe. Ends the wait after a process pause (see `is_listening`) once the
+    /// followers have confirmed this broker's leadership of all its partitions.
     pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
@@ -103,8 +104,8 @@ pub struct ProofOfLeadership {
 }
 
 impl ProofOfLeadership {
-    /// Whether the wait has ended: the followers have confirmed the leadership, or no longer can. In the second case
-    /// the leader rejects the waiting request.
+    /// Whether the wait has ended, because the followers have confirmed the leadership or because a confirmation has
+    /// become impossible. Without a confirmation, the leader rejects the waiting request.
     pub fn is_over(&self) -> bool {
         !self.partition.awaits_proof(self.since)
     }

@@ -27,12 +27,13 @@ impl ReplicaManager {
         self.inner.memory.used_bytes()
     }
 
-    /// Returns the replication credit that this broker has granted beyond the minimum of each stream.
+    /// Returns the flow control credit, in bytes, that this broker has granted to leaders beyond each replication
+    /// stream's minimum (`ReplicaConfig::credit_bytes`).
     pub fn extra_credit_bytes(&self) -> usize {
         self.inner.core.credit.used_bytes()
     }
 
-    /// Counts records that were sent to a consumer.
+    /// Adds `bytes` that were sent to a consumer to the topic's `bytes_out` counter.
     pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
         if let Some(partition) = self.inner.partitions.read().get(&at) {
             partition.traffic.bytes_out.add(bytes as u64);

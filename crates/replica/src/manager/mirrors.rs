@@ -9,7 +9,8 @@ impl ReplicaManager {
         self.partition(at)?.mirror_log()
     }
 
-    /// Changes a mirror topic's log if its epochs and its end are still those of `based_on`. May block on the disk.
+    /// Applies `change` to a mirror partition's log, provided that the log's epochs and end offset still match
+    /// `based_on`. May block on the disk.
     ///
     /// # Errors
     /// Returns `NotLeaderOrFollower` if the epochs or the end differ, or if the mirror state does not allow

@@ -40,8 +40,8 @@ use crate::{
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
-/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered, even if
-/// the request's timeout is shorter. The request's timeout limits the wait for the followers.
+/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered. This timeout
+/// applies even if the request's timeout is shorter, which limits only the wait for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All replicas on this broker. Clones refer to the same manager.
@@ -77,8 +77,9 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
-    /// Whether this broker still has replicas that outdated metadata assigns to other brokers. They are renamed to
-    /// `*-stray` once deletion is resumed. Changed under the `publishing` lock.
+    /// Whether this broker has kept replicas that outdated metadata assigns to other brokers, because the
+    /// `DeletionGuard` suspends deletion. These replicas are renamed to `*-stray` once deletion is resumed. Changed
+    /// under the `publishing` lock.
     pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,
@@ -97,7 +98,7 @@ pub(crate) trait Drivers: Send + Sync {
         false
     }
 
-    /// Applies new cleaner settings, and starts or ends its threads.
+    /// Applies new log cleaner settings, and starts or stops cleaner threads as needed.
     fn reconfigure_cleaner(&self, _: &Arc<Replicas>, _: CleanerConfig) -> std::io::Result<()> {
         Ok(())
     }
@@ -120,7 +121,7 @@ pub(crate) trait Drivers: Send + Sync {
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
 #[derive(Default)]
 pub(crate) struct PublishState {
-    /// Whether missing and stray replicas were looked for since this broker registered.
+    /// Whether the log directories have been checked for missing and stray replicas since this broker registered.
     pub disks_inspected: bool,
     pub was_ever_registered: bool,
     /// The newest image, if it was not applied because it lacks this broker's registration.
@@ -130,8 +131,8 @@ pub(crate) struct PublishState {
 }
 
 impl ReplicaManager {
-    /// Returns the replicas that are corrupt below the flushed offset. This broker must not claim to have their records
-    /// when it registers.
+    /// Returns the replicas that are corrupt below the flushed offset. The broker's registration must not claim that
+    /// these replicas are complete.
     pub fn corrupt(&self) -> Vec<TopicIdPartition> {
         self.inner.corrupt.lock().keys().copied().collect()
     }
@@ -159,13 +160,14 @@ impl ReplicaManager {
         self.inner.unusable.len() + self.inner.directories.iter().filter(|d| d.is_offline()).count()
     }
 
-    /// The log directories whose disks were full up to the reserve at the last check. Clients' writes are rejected
-    /// there.
+    /// Returns the log directories that had only reserved space left at the last check. These directories reject
+    /// clients' writes.
     pub fn full_directories(&self) -> Vec<PathBuf> {
         self.inner.directories.iter().filter(|d| d.is_full()).map(|d| d.path.clone()).collect()
     }
 
-    /// The time for record timestamps: this node's time, or that of the majority of nodes if the two are far apart.
+    /// Returns the time for record timestamps. This is the local wall-clock time, or the time of the majority of nodes
+    /// if the local clock is far off.
     pub fn wall_time(&self) -> WallTime {
         self.inner.core.wall_time()
     }
@@ -176,9 +178,9 @@ impl ReplicaManager {
         self.inner.clean_shutdown_epoch
     }
 
-    /// Appends records on this thread and returns once the log has them. For acks=all, wait for
-    /// [`await_commit`](ReplicaManager::await_commit) afterwards. This method checks no schemas, so Produce uses an
-    /// [`appender`](ReplicaManager::appender) instead.
+    /// Appends records to the log on the calling thread, without waiting for replication. For acks=all, call
+    /// [`await_commit`](ReplicaManager::await_commit) afterwards. This method does not validate schemas, so Produce
+    /// uses an [`appender`](ReplicaManager::appender) instead.
     ///
     /// # Errors
     /// Nothing was written after an error, except that the outcome is unknown after `AppendError::Storage`.
@@ -263,8 +265,8 @@ impl ReplicaManager {
                 outcome = tokio::time::timeout(OWN_DISK_TIMEOUT, waiting).await;
             }
             match outcome {
-                // Report at least the requested offset, which was reached. Since then the low watermark may
-                // have risen, or fallen because a broker returned.
+                // Report at least `deleted.before`. The low watermark has reached that offset, but may have fallen
+                // since, because a broker with an older log start offset came back online.
                 Ok(Ok(Ok(()))) => Ok(tiered_start.or(partition.low_watermark()).unwrap_or(0).max(deleted.before)),
                 Ok(Ok(Err(error))) => Err(error.into()),
                 // The replica was closed and dropped its waiters.
@@ -308,7 +310,7 @@ impl ReplicaManager {
             Ok(Err(cold)) => {
                 let partition = partition.clone();
                 let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, cold));
-                // If the task does not run, the broker is stopping.
+                // The task has no result if the broker is stopping.
                 reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
             }
             Err(error) => Err(error),
@@ -321,8 +323,8 @@ impl ReplicaManager {
         self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
     }
 
-    /// The topic's settings that apply to old versions of Fetch; `None` if there is no replica
-    /// here.
+    /// Returns the topic's settings that apply to old versions of Fetch, or `None` if this broker has no replica of the
+    /// partition.
     pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
         self.partition(at).map(|partition| partition.fetch_settings())
     }
@@ -336,8 +338,8 @@ impl ReplicaManager {
         self.partition_state(at).is_some_and(|state| state.role == ReplicaRole::Leader)
     }
 
-    /// The version of the metadata that the replicas have applied. Request handlers see that
-    /// version a moment later.
+    /// Returns the `MetadataImage::version` that the replicas have applied. Request handlers get the same image
+    /// slightly later.
     pub fn metadata_version(&self) -> u64 {
         self.inner.core.image().version
     }
@@ -348,8 +350,7 @@ impl ReplicaManager {
         partitions
     }
 
-    /// Applies new compaction settings, from the next compaction on. `log.cleaner.enable` stays as
-    /// it is.
+    /// Applies new log cleaner settings from the next compaction on. A change of `log.cleaner.enable` is ignored.
     ///
     /// # Errors
     /// Fails if a thread cannot be started.
@@ -361,8 +362,8 @@ impl ReplicaManager {
         &self.inner.core
     }
 
-    /// Returns the replica, if this broker has it. Returns `None` while a write to its directory is blocked:
-    /// waiting for the replica's lock would block the caller, too.
+    /// Returns the replica, if this broker has it. Also returns `None` while a write to the replica's log directory is
+    /// blocked, because the caller would then block on the replica's lock.
     pub(crate) fn partition(&self, at: TopicIdPartition) -> Option<Arc<Partition>> {
         self.inner.partitions.read().get(&at).filter(|partition| !partition.directory().is_write_stuck()).cloned()
     }
@@ -404,7 +405,7 @@ impl Replicas {
         replicas
     }
 
-    /// All replicas, and the copies of those that move between log directories.
+    /// Returns all replicas, including the future replicas of moves between log directories.
     pub fn replicas_and_copies(&self) -> Vec<Arc<Partition>> {
         let mut all = self.replicas();
         all.extend(self.moves.copies());
@@ -428,8 +429,8 @@ impl Replicas {
 
 impl Drop for Replicas {
     fn drop(&mut self) {
-        // Without a shutdown no directory is marked as cleanly closed, but all work ends and the
-        // directories are unlocked.
+        // If the manager is dropped without a shutdown, still stop all background work, so that the log directories are
+        // unlocked. No clean shutdown marker is written.
         self.stop_working();
     }
 }

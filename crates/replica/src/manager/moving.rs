@@ -28,7 +28,8 @@ pub enum MoveReplicaError {
     TooManyOpenFiles,
     #[error("the topic's name is too long for the name of a copy")]
     NameTooLong,
-    /// This broker has no such replica. If it is assigned one later, the replica is created in the requested directory.
+    /// This broker has no such replica. If the replica is assigned to this broker later, it is created in the requested
+    /// directory.
     #[error("this broker does not have the replica")]
     NotHere,
     #[error("there is no such partition")]
@@ -54,9 +55,9 @@ impl MoveReplicaError {
 }
 
 impl ReplicaManager {
-    /// Starts to move a replica to another log directory of this broker. Naming its current
-    /// directory cancels a move. For a replica that is not here yet, this chooses where it will be
-    /// created. May block on the disk.
+    /// Starts to move a replica to another log directory of this broker. If `directory` is the replica's current
+    /// directory, cancels any move in progress. If this broker does not have the replica yet, remembers `directory` for
+    /// the replica's creation. May block on the disk.
     ///
     /// # Errors
     /// An error changes nothing, except that after `NotHere` and `UnknownPartition` the directory is
@@ -110,7 +111,7 @@ impl ReplicaManager {
         Ok(())
     }
 
-    /// Applies `cordoned.log.dirs` from the metadata, else from the node's file.
+    /// Applies `cordoned.log.dirs`. A value in the metadata takes precedence over the node's properties file.
     pub(crate) fn apply_cordons(&self, image: &MetadataImage) {
         let core = &self.inner.core;
         let cordoned = image.cordoned_log_dirs(core.me(), &core.config.file);
@@ -140,7 +141,7 @@ pub(crate) fn absolute(path: &Path) -> PathBuf {
 }
 
 impl Replicas {
-    /// Creates an empty copy of a replica in another log directory.
+    /// Creates an empty future replica of `replica` in the log directory `to`.
     fn create_copy(&self, replica: &Partition, to: &Arc<Directory>) -> Result<Arc<Partition>, MoveReplicaError> {
         let core = &self.core;
         let name = || to.path.display().to_string();
@@ -176,7 +177,7 @@ impl Replicas {
         }
     }
 
-    /// Cancels a replica's move, if there is one, and removes the copy.
+    /// Cancels a replica's move between log directories, if there is one, and removes the future replica.
     pub fn end_move(&self, at: TopicIdPartition) {
         while let Some(copy) = self.moves.copy_of(at) {
             let replica = self.partitions.read().get(&at).cloned();

@@ -15,7 +15,7 @@ const MAX_BUCKET_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl ReplicaManager {
     /// Waits until the high watermark has passed the records produced so far with acks=0 or acks=1, so that their
-    /// producers can read them back. Also completes if they cannot be committed, or at the deadline.
+    /// producers can read them back. Also completes if the records cannot be committed, or at the deadline.
     pub fn wait_for_acked_commit(
         &self,
         at: TopicIdPartition,
@@ -80,8 +80,8 @@ impl ReplicaManager {
             let list = tokio::task::spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
             // There is no result if the broker is stopping.
             let listed = list.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))?;
-            // Retry if the local log start offset has moved, because both searches may have missed the deleted records
-            // (KAFKA-16073).
+            // Retry if the local log start offset has moved. Records that were deleted locally between the remote and
+            // the local search may have been missed by both (KAFKA-16073).
             if partition.local_start() == local_start {
                 return Ok(listed);
             }
@@ -106,8 +106,9 @@ impl ReplicaManager {
         partition.list_offset(timestamp, reader.into(), current_leader_epoch)
     }
 
-    /// Handles ListOffsets as before Kafka 0.10.1: the start offsets of segments that were last written at `timestamp`
-    /// or earlier, and the log end. The latest come first, at most `max_offsets`. May wait for the disk.
+    /// Handles ListOffsets as before Kafka 0.10.1. Returns the log end offset and the base offsets of the segments that
+    /// were last written at or before `timestamp`. The result has at most `max_offsets` offsets, in descending order.
+    /// May block on the disk.
     ///
     /// # Errors
     /// Fails if this broker has no usable replica or the replica cannot serve the lookup.

@@ -6,18 +6,20 @@ use raftsman_types::{CollectMap, TopicIdPartition};
 use crate::ReplicaManager;
 
 impl ReplicaManager {
-    /// The generations of the online log directories. Never blocks on a disk.
+    /// Returns the generation of each online log directory (see `disk::generation`). Never blocks on a disk.
     pub fn generations(&self) -> Generations {
         let online = self.inner.directories.iter().filter(|directory| !directory.is_offline());
         online.map(|directory| (directory.id, directory.generation.stored())).collect_map()
     }
 
-    /// Raises the generations, which makes all earlier copies of the log directories stale. Blocks on the disks.
+    /// Raises each log directory's generation, so that earlier backups or snapshots of the directory are detected as
+    /// stale. Blocks on the disks.
     pub fn advance_generations(&self) {
         self.inner.directories.iter().for_each(|directory| directory.advance_generation(&self.inner.core));
     }
 
-    /// Raises the generations above those in the metadata, before the broker is unfenced.
+    /// Raises each log directory's generation above the generation recorded in the metadata. Runs before the broker is
+    /// unfenced.
     pub(crate) fn begin_generations(&self, image: &MetadataImage) {
         let recorded = image.generations.get(&self.inner.core.me());
         for directory in self.inner.directories.iter() {
@@ -41,7 +43,7 @@ impl ReplicaManager {
         self.inner.leaderless.lock().has_unsent()
     }
 
-    /// The log reports for the next heartbeat.
+    /// Takes the unsent reports on the logs of leaderless partitions, for the next heartbeat.
     pub fn take_log_reports(&self) -> Vec<LogReport> {
         self.inner.leaderless.lock().take_unsent()
     }

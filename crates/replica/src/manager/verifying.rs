@@ -23,8 +23,8 @@ const MAX_DIGESTS: i64 = 64;
 pub struct VerifyStep {
     pub at: TopicIdPartition,
     pub next_offset: Offset,
-    /// The offset range to compare between replicas. A batch is added to the digests if its last offset is in this
-    /// range. The scrub continues at least to the end of the range.
+    /// The offset range to compare between replicas. A batch is added to `Verified::digests` if its last offset is in
+    /// this range. Verification continues at least to the end of the range.
     pub compared: Range<Offset>,
     pub offsets_per_digest: i64,
 }
@@ -110,8 +110,9 @@ impl ReplicaManager {
         status
     }
 
-    /// Verifies the replicas in `steps`, in order, for about a second, so there may be fewer results than steps.
-    /// Blocks on the disk. With `describe_only`, reads nothing and reports only each log's extent and known problems.
+    /// Verifies the replicas in `steps`, in order. Stops after about a second, so there may be fewer results than
+    /// steps. Blocks on the disk. With `describe_only`, reads no data and reports only each log's offsets, size and
+    /// known problems.
     pub fn verify(&self, steps: &[VerifyStep], bytes_per_second: u64, describe_only: bool) -> Vec<Verified> {
         let scrubber = &self.inner.core.scrubber;
         let findings = self.repair_status().findings;
@@ -134,7 +135,8 @@ impl ReplicaManager {
                 (Some(finding), _) => Some(VerifyProblem::Corrupt(finding.message.clone())),
                 (None, None) => Some(ScrubError::Offline.into()),
                 _ if describe_only => None,
-                // Only committed records are certain to be the same on all replicas.
+                // This replica cannot be compared until its high watermark reaches the end of the range, because only
+                // committed records are certain to be the same on all replicas.
                 (None, Some((LogExtent { high_watermark, .. }, _))) if high_watermark < step.compared.end => {
                     Some(VerifyProblem::Unavailable(format!("it has caught up only to offset {high_watermark}")))
                 }
@@ -176,8 +178,8 @@ fn verify_piece(
     pace: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Offset, ScrubError> {
     let runtime = tokio::runtime::Handle::try_current().map_err(|_| ScrubError::Stopped)?;
-    // Spawn a task, which is cancelled when the runtime shuts down. A timer polled directly in `block_on`
-    // would panic then.
+    // Spawn a task instead of polling the future directly in `block_on`. At runtime shutdown a task is cancelled,
+    // whereas a directly polled timer would panic.
     let replica = Arc::clone(replica);
     let task = runtime.spawn(async move { replica.examine_object(offset).await });
     match runtime.block_on(task).map_err(|_| ScrubError::Stopped)? {
@@ -200,8 +202,8 @@ impl Verified {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ScrubError> {
         loop {
-            // Verify offsets below the local log start in tiered storage. This is checked before each
-            // segment, because the local log start may overtake a throttled verification.
+            // Offsets below the local log start offset are verified in tiered storage. Check for such offsets before
+            // each segment, because retention may overtake a throttled verification.
             while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset.min(step.compared.end) {
                 self.next_offset = verify_piece(replica, self.next_offset, &mut self.read_bytes, pace)?
                     .min(self.extent.log_start_offset);
@@ -242,8 +244,8 @@ impl Verified {
 
     fn add(&mut self, header: &BatchHeader, expected: &mut Offset, step: &VerifyStep) {
         self.read_bytes += header.size_in_bytes() as u64;
-        // Skip a batch that an earlier step has already read. It is visited again if compaction has merged its segment
-        // with a later one.
+        // Skip a batch that an earlier step has already added. The scrub visits such a batch again if compaction has
+        // since merged its segment with a later segment.
         if header.last_offset() < self.next_offset {
             return;
         }

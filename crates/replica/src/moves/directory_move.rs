@@ -23,15 +23,15 @@ const RETRY: Duration = Duration::from_millis(50);
 /// The pause while too many files are open.
 const OUT_OF_FILES: Duration = Duration::from_secs(1);
 
-/// A replica that moves to another log directory. The move can stop or crash between any two steps: the replica is in
-/// its old directory or in the new one, with all its records.
+/// The move of a replica to another log directory. If the move stops or the broker crashes between any two steps, the
+/// complete replica is in either the old or the new directory.
 pub(crate) struct DirectoryMove {
     replica: Arc<Partition>,
     copy: Arc<Partition>,
     /// The index of the copy's directory among the broker's directories.
     to: usize,
     stage: MoveStage,
-    /// The version of the replica's log when the copy was compared with it.
+    /// The `LogVersion` of the replica's log when the future replica (`copy`) was last compared with it.
     version: Option<LogVersion>,
     unflushed_bytes: usize,
 }
@@ -110,8 +110,8 @@ impl DirectoryMove {
         Ok(Duration::ZERO)
     }
 
-    /// Copies the next records. Returns the wait before the next step; `None` if the copy is
-    /// complete.
+    /// Copies the next records to the future replica. Returns how long to wait before the next step, or `None` if the
+    /// future replica has caught up.
     fn copy_some(&mut self, core: &Core) -> Result<Option<Duration>, CopyError> {
         let Some(version) = self.version else { return Ok(Some(Duration::ZERO)) };
         let allowance = core.throttle.move_allowance(core.now());
@@ -122,7 +122,7 @@ impl DirectoryMove {
         let from = self.copy.log_end().end;
         match self.read(from, allowance.min(MAX_STEP_BYTES), version)? {
             CopyRead::Changed => Ok(Some(Duration::ZERO)),
-            // The records are still not in memory after several loads.
+            // The records are still not in the page cache after several loads, so retry in the next step.
             CopyRead::Cold(_) => {
                 self.stage = MoveStage::Copying;
                 Ok(Some(Duration::ZERO))
@@ -160,8 +160,8 @@ impl DirectoryMove {
         self.copy.flush_copy()
     }
 
-    /// Once the copy is complete, tells the controller the replica's new directory. Until the metadata has the new
-    /// directory, the copy keeps following the replica.
+    /// Once the future replica has caught up (`wait` is `None`), reports the new directory to the controller. The
+    /// takeover begins when the metadata has the new directory. Until then, copying continues.
     fn maybe_begin_takeover(
         &mut self,
         moves: &Moves,
@@ -173,8 +173,8 @@ impl DirectoryMove {
         }
         let (at, target) = (self.copy.at, self.copy.directory().id);
         if moves.announced(at) != Some(target) {
-            // Checkpoint the copy's flushed offset as evidence that the replica existed. If the old directory is lost
-            // later, the next startup then knows not to treat the copy as the complete replica.
+            // Checkpoint the future replica's recovery point as evidence that the replica existed. If the old directory
+            // is lost later, the next startup then knows that the future replica may be incomplete.
             self.flush()?;
             self.copy.queue_checkpoint();
             moves.announce(&self.copy);
@@ -189,8 +189,8 @@ impl DirectoryMove {
         Ok(UNRECORDED)
     }
 
-    /// Replaces the replica's log with the copy. Acks have to wait for the copy's final flush, so
-    /// an earlier flush syncs most of the data first.
+    /// Replaces the replica's log with the future replica. Acks have to wait for the final flush of the future replica,
+    /// so a first flush syncs most of the data beforehand.
     fn take_over(
         &mut self,
         moves: &Moves,

@@ -1,9 +1,9 @@
 //! Replicas that move to another log directory of this broker (KIP-113).
 //!
-//! A copy is made in the other directory while the replica keeps working in its own. When the copy is complete and the
-//! controller knows where the replica will be, the copy takes over, and the old files are deleted. Reading order:
-//! `directory_move` (the steps), `manager::moving` (how moves begin and end), `startup::leftover_copies` (what startup
-//! finds after a crash).
+//! A copy (Kafka's future replica) is built in the target directory while the replica keeps serving from its current
+//! directory. Once the copy has caught up and the controller has recorded the target directory, the copy replaces the
+//! replica's log, and the old files are deleted. Reading order: `directory_move` (the steps), `manager::moving` (how
+//! moves begin and end), `startup::leftover_copies` (what startup finds after a crash).
 
 pub(crate) mod directory_move;
 
@@ -44,7 +44,7 @@ struct MovesState {
 }
 
 impl Moves {
-    /// Adds the copies that were found at startup.
+    /// Adds the future replicas that were found on disk at startup.
     pub fn found(&self, copies: Vec<Arc<Partition>>) {
         self.state.lock().copies.extend(copies);
     }
@@ -67,7 +67,7 @@ impl Moves {
         self.wake.notify_one();
     }
 
-    /// Removes a copy from the list. Its files are not touched.
+    /// Stops tracking a future replica, without touching its files.
     pub fn forget(&self, copy: &Arc<Partition>) {
         let mut state = self.state.lock();
         state.copies.retain(|other| !Arc::ptr_eq(other, copy));
@@ -90,8 +90,8 @@ impl Moves {
         self.state.lock().announced.remove(&at).is_some()
     }
 
-    /// Chooses the directory for a replica that is not here yet. Returns false if too many choices
-    /// are stored.
+    /// Remembers the log directory for a replica that is not on this broker yet. Returns false if `MAX_CHOSEN` choices
+    /// are already stored.
     pub fn choose(&self, replica: TopicPartition, directory: DirectoryId) -> bool {
         let mut state = self.state.lock();
         let is_allowed = state.chosen.len() < MAX_CHOSEN || state.chosen.contains_key(&replica);
@@ -110,13 +110,13 @@ impl Moves {
         self.state.lock().chosen.remove(replica);
     }
 
-    /// Ends the threads. The next startup continues the moves.
+    /// Stops the mover threads. Unfinished moves resume after the next startup.
     pub fn stop(&self) {
         self.state.lock().stop = true;
         self.wake.notify_all();
     }
 
-    /// Deletes the old files of replicas that have just moved. Call it when the threads have ended.
+    /// Deletes the old files of replicas that have just moved. Call it after the mover threads have exited.
     pub fn finish(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
         let left = std::mem::take(&mut self.state.lock().waiting);
         for (_, mut moved) in left.into_iter().filter(|(_, left)| left.has_taken_over()) {
@@ -144,8 +144,8 @@ impl Moves {
         }
     }
 
-    /// Discards the copy of a moving replica. Returns false, and keeps the files, if the copy has
-    /// already replaced the replica's log or its directory has failed.
+    /// Discards the future replica `copy`. Returns false, and keeps the files, if `copy` has already replaced the
+    /// replica's log or its directory has failed.
     pub fn remove_copy(&self, core: &Core, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
         let is_left = copy.end_copy();
         self.forget(copy);
@@ -154,7 +154,8 @@ impl Moves {
         }
         let Some(replica) = replica else { return is_left };
         replica.set_copied(false);
-        // Report the replica's actual directory, because the controller may already have recorded that of the copy.
+        // Report the replica's actual directory, because the controller may already have recorded the move's target
+        // directory.
         let image = core.image();
         if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, core.me())) {
             core.link.report_replica_directory(replica.at, replica.directory().id, recorded);
@@ -167,7 +168,7 @@ impl Moves {
         let to = copy.directory();
         match error {
             CopyError::Ended if !to.is_offline() => {}
-            // If the replica's directory works again after a restart, the move continues.
+            // Keep the future replica, so that the move can resume if the source directory works again after a restart.
             CopyError::SourceGone => {
                 if self.retract(copy.at) && replica.directory().is_offline() {
                     core.link.report_replica_directory(replica.at, replica.directory().id, DirectoryId::ZERO);

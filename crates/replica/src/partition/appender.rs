@@ -72,7 +72,7 @@ impl Appender {
         Ok(ValidBatch { bytes, received_bytes: records.len() })
     }
 
-    /// Adds a batch that the caller has rejected to the topic's failed writes.
+    /// Counts a batch that the caller has rejected in the topic's `failed_writes` metric.
     pub fn count_rejection(&self) {
         self.partition.traffic.failed_writes.add(1);
     }

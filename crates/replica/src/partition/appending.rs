@@ -45,7 +45,7 @@ impl Partition {
         marker: &TransactionMarker,
         known: Option<LeaderEpoch>,
     ) -> Result<Appended, AppendError> {
-        // A full disk must not keep transactions open, so markers may use the reserve.
+        // Markers may use the reserved disk space, because a full disk must not keep transactions open.
         if !self.directory().has_space(raftsman_records::BATCH_HEADER_BYTES, false) {
             return Err(self.directory().disk_full_error());
         }
@@ -66,8 +66,9 @@ impl Partition {
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
-        // In an undeleted topic, a transaction that looks open may have ended while the topic was deleted. The batch
-        // then belongs to a later transaction, and has to wait until the old transaction's marker is written.
+        // In an undeleted topic, a transaction that looks open may have ended while the topic was deleted. The
+        // producer's next batch then belongs to a later transaction, and must wait until the old transaction's marker
+        // is written.
         let is_inherited = |start| state.log.epoch_of(start) != Some(leader_epoch);
         let may_have_ended =
             state.log.transaction_start(id).is_some_and(is_inherited) && self.core.image().is_undeleted(self.at);
@@ -79,7 +80,7 @@ impl Partition {
         })
     }
 
-    /// Appends to the log, and tells followers and the flushing thread.
+    /// Runs `append` on the log, notifies the followers' streams, and schedules a flush.
     pub(super) fn write(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,
@@ -186,8 +187,8 @@ fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &B
     }
 }
 
-/// Allows a transactional batch only if the transaction's coordinator knows of the partition.
-/// Otherwise no marker would ever end the transaction here.
+/// Allows a transactional batch only if the transaction coordinator has added this partition to the transaction.
+/// Otherwise the coordinator would never write a marker here, and the transaction would hang.
 fn check_transaction(
     log: &Log,
     epoch: LeaderEpoch,

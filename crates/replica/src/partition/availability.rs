@@ -13,7 +13,7 @@ pub(super) enum Availability {
 }
 
 impl ReplicaState {
-    /// Why this replica, which does not lead, cannot serve clients.
+    /// Returns why this replica cannot serve clients. Call it only if the replica is not serving as leader.
     pub(super) fn unavailable(&self) -> ReplicaUnavailable {
         match self.availability {
             Availability::Online | Availability::Closed => ReplicaUnavailable::NotHere,

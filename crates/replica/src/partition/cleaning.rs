@@ -32,7 +32,7 @@ enum CompactionStage {
     Over,
 }
 
-/// Stops the I/O of a compaction whose topic is no longer compacted.
+/// A `Throttler` that stops a running compaction once its topic's `cleanup.policy` no longer includes `compact`.
 struct WhileCompacted<'a> {
     partition: &'a Partition,
     throttler: &'a dyn Throttler,
@@ -176,7 +176,7 @@ impl Partition {
             state.swaps += 1;
             drop(state);
             self.remove_deleted_files();
-            // The new names of the files have to be synced, too.
+            // Queue a flush, which syncs the directory and so makes the swap's renames durable.
             self.queue_flush();
             return Ok(());
         }
@@ -215,7 +215,7 @@ impl Partition {
             CompactionError::Storage(error) if error.is_corruption() => {
                 self.report_corrupt_index(error);
             }
-            // The topic was deleted.
+            // A file is missing because the topic was deleted during the compaction.
             CompactionError::Storage(error) if error.source.kind() == ErrorKind::NotFound => {}
             CompactionError::Storage(error) => self.directory().fail(&self.core, error),
             CompactionError::Stopped(_) | CompactionError::Superseded => {
@@ -224,9 +224,8 @@ impl Partition {
         }
     }
 
-    /// Handles an error in the log's own files. The directory goes offline, unless the disk was
-    /// full or too many files were open. In these cases the log is unchanged and will be compacted
-    /// later.
+    /// Converts a log error into a `CompactionError`. A transient error (a full disk or too many open files) and
+    /// corruption are passed on to `on_compaction_error`. Any other error takes the log directory offline.
     fn handle_log_error(&self, error: LogError) -> CompactionError {
         match error {
             LogError::Storage(error) if error.is_transient() || error.is_corruption() => {
@@ -239,7 +238,8 @@ impl Partition {
         }
     }
 
-    /// Removes the files of deleted segments whose delay is over. The log is not locked meanwhile.
+    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed. The log is not locked during the
+    /// removal.
     pub fn remove_deleted_files(&self) {
         let due = {
             let mut state = self.state.lock_for_visit();

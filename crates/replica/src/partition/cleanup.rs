@@ -1,5 +1,5 @@
-//! Retention, compaction and producer expiry. They are reachable only through [`Cleanup`], which checks the topic's
-//! current settings under the replica's lock, so that stale settings never delete data.
+//! Retention, compaction and producer expiry. These operations are reachable only through [`Cleanup`], which checks the
+//! topic's current settings under the replica's lock, so that stale settings never delete data.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) struct Cleanup<'a> {
     now: WallTime,
 }
 
-/// A compaction, and the policy under which it selects records.
+/// A running compaction, with the topic settings that applied when it began.
 pub(super) struct ActiveCompaction {
     pub pass: Compaction,
     policy: Arc<TopicSettings>,
@@ -30,7 +30,7 @@ impl Partition {
             return None;
         }
         let policy = self.core.deletion_permit()?.settings(self.at.topic_id, &self.core.config);
-        // The replica's settings differ from the metadata's while a change is being applied.
+        // Delete nothing while the replica's settings differ from the metadata's: a change is still being applied.
         let applied = self.settings.read();
         let is_applied = applied.log == policy.log && applied.tiering == policy.tiering;
         is_applied.then(|| Cleanup { state, policy, now: self.core.wall_time() })
@@ -88,7 +88,7 @@ impl Cleanup<'_> {
         Ok(self.allows(compaction) && self.state.log.swap(group, self.now)?)
     }
 
-    /// Whether the current policy still permits every removal that the compaction's initial policy did.
+    /// Whether the topic's current settings still permit every removal that was permitted when `compaction` began.
     fn allows(&self, compaction: &ActiveCompaction) -> bool {
         let (present, initial) = (&self.policy.log, &compaction.policy.log);
         present.compact

@@ -1,8 +1,8 @@
 //! Handles logs whose leader epochs conflict with the metadata, for example after a metadata backup was restored.
 //!
-//! A replica whose log is ahead of the metadata asks the controller to raise the leader epoch. But a replica may have
-//! been offline while the controller assigned its leader epochs a second time. To detect that case, a leader also
-//! compares every follower's last batch with the batch at the same offset in its own log.
+//! A replica whose log has a higher leader epoch than the metadata asks the controller to raise the epoch. That is not
+//! enough if the replica was offline while the controller reused the epochs in its log. To detect reused epochs, a
+//! leader also compares every follower's last batch with the batch at the same offset in its own log.
 
 use std::sync::Arc;
 
@@ -23,7 +23,8 @@ const MAX_EPOCHS_BEHIND: i32 = 100_000;
 /// The capacity of `KnownBatches`. Several followers may each need a different batch at the same time.
 const MAX_KNOWN: usize = 8;
 
-/// The cache key of a batch lookup: the log's generation, its truncation count, and the offset after the wanted record.
+/// The cache key of a batch lookup: `Log::generation`, `ReplicaState::cuts` (the number of truncations), and the offset
+/// after the wanted record.
 type BatchKey = (u64, u64, Offset);
 
 /// A cache of recent batch lookups, so that an idle log is not read from disk at every leader change.
@@ -65,8 +66,8 @@ impl Partition {
         self.core.isr_queue.push(Arc::clone(self), request);
     }
 
-    /// Whether [`batch_before`](Partition::batch_before) can return without waiting for the disk. If not, the batch is
-    /// read on a blocking thread, because the caller serves other subscriptions.
+    /// Whether [`batch_before`](Partition::batch_before) can return without waiting for the disk. If not, starts
+    /// loading the batch on a blocking thread, so that the caller's other subscriptions are not delayed.
     pub(super) fn prepare_batch_before(self: &Arc<Self>, state: &mut ReplicaState, end: Offset) -> bool {
         let Err(cold) = self.batch_from_memory(state, end) else { return true };
         if !std::mem::replace(&mut state.batches.is_loading, true) {
@@ -80,7 +81,7 @@ impl Partition {
     /// then stays idle, a leader change does not have to read it from disk.
     pub(super) fn remember_last_batch(&self, state: &mut ReplicaState) {
         if !matches!(&state.role, Role::Leader(leader) if leader.subscribers.is_empty()) {
-            // A batch that is not in memory is read when it is needed.
+            // Ignore a page cache miss: the batch is then read later, when it is needed.
             let _ = self.batch_from_memory(state, state.log.log_end_offset());
         }
     }
@@ -160,8 +161,8 @@ impl Partition {
     }
 }
 
-/// The base offset and CRC of a batch, or `None` if compaction has rewritten it. Each replica compacts independently,
-/// so the checksums of such a batch differ between logs that agree.
+/// Returns the base offset and CRC of a batch, or `None` if compaction has rewritten the batch. Each replica compacts
+/// independently, so a rewritten batch can have different CRCs on replicas that have not diverged.
 fn identity(header: &BatchHeader) -> Option<BatchIdentity> {
     let is_whole = i64::from(header.record_count) == header.next_offset() - header.base_offset;
     (is_whole && !header.has_delete_horizon())

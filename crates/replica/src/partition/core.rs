@@ -50,7 +50,8 @@ pub(crate) struct Core {
     pub remote: Option<Arc<Remote>>,
     /// The last applied metadata image. It is empty until an image with this broker's registration has arrived.
     image: RwLock<Arc<MetadataImage>>,
-    /// The same image as `image`, or `None` once this broker's registration in that image has been replaced.
+    /// The same image as `image`, or `None` if the image is stale because it holds an earlier registration of this
+    /// broker.
     current: RwLock<Option<Arc<CurrentImage>>>,
     broker_epoch: AtomicI64,
     clock: Arc<dyn Clock>,
@@ -128,7 +129,7 @@ impl Core {
     /// Whether the published metadata no longer has this partition.
     pub fn is_deleted(&self, at: TopicIdPartition) -> bool {
         let image = self.image.read();
-        // Before the first image nothing is known about any topic.
+        // Version 0 is the empty image at startup, in which a missing partition does not mean a deleted one.
         image.version > 0 && image.partition(at).is_none()
     }
 
@@ -176,8 +177,8 @@ impl Core {
         }
     }
 
-    /// Logs a broken replication stream. Only debug level is used if either broker is stopping or fenced, because the
-    /// loss is then expected.
+    /// Logs a broken replication stream to or from `broker`. If either broker is stopping or fenced, the loss is
+    /// expected and is logged at debug level.
     pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
         let image = self.image();
         let now = self.now();
@@ -270,7 +271,7 @@ pub(crate) struct HousekeepingQueue {
 pub(crate) struct HousekeepingWork {
     /// The replicas, mostly leaders, whose `tick` has to be called.
     pub leaders: Vec<Arc<Partition>>,
-    /// Streams whose followers do not know the current high watermark, or wait for a quota.
+    /// Streams to followers that have not been sent the current high watermark, or that wait for replication quota.
     pub send_streams: Vec<Arc<SendStream>>,
     /// Streams to leaders with throttled subscriptions.
     pub streams: Vec<Arc<FetchStream>>,
@@ -280,7 +281,7 @@ pub(crate) struct HousekeepingWork {
     pub early_checkpoints: Vec<Arc<Partition>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,
-    /// Whether the thread has to compute again when its next work is due.
+    /// Whether the housekeeping thread has to recompute its next deadline.
     is_woken: bool,
     pub stop: bool,
 }
@@ -311,7 +312,7 @@ impl HousekeepingQueue {
         self.add(|work| work.is_woken = true);
     }
 
-    /// Ends the thread and drops the remaining work.
+    /// Stops the housekeeping thread and drops the queued work.
     pub fn stop(&self) {
         let left = std::mem::replace(&mut *self.work.lock(), HousekeepingWork { stop: true, ..Default::default() });
         drop(left);

@@ -3,8 +3,8 @@ use std::sync::{Arc, OnceLock};
 
 use crate::partition::core::Directory;
 
-/// The log directory that a replica is in. Every request needs it, so it is read without a lock:
-/// one atomic load for a replica that has never moved.
+/// The log directory that a replica is in. Every request needs this value, so reading it takes no lock. For a replica
+/// that has never moved, a read is a single atomic load.
 pub(super) struct ReplicaDirectory {
     first: Arc<Directory>,
     moved: OnceLock<MovedDirectory>,

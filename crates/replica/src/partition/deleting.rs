@@ -51,7 +51,7 @@ impl Partition {
         }
         self.on_log_start_moved(&mut state);
         state.readers.wake();
-        // Segment files may have been created or removed.
+        // Queue a flush, because advancing the log start offset may have created or removed segment files.
         drop(state);
         self.queue_flush();
         Ok(deleted)
@@ -123,8 +123,8 @@ impl Partition {
         }
     }
 
-    /// Returns the low watermark if it has reached `deleted.before`. Otherwise the inner `Err`
-    /// holds a receiver that completes when it does.
+    /// Returns the low watermark if it has reached `deleted.before`. Otherwise the inner `Err` holds a receiver that
+    /// completes when the low watermark reaches that offset.
     pub fn wait_for_deletion(
         &self,
         deleted: RecordsDeleted,
@@ -151,7 +151,8 @@ impl Partition {
         }
     }
 
-    /// The offset below which no live replica has records, if this broker leads.
+    /// Returns the low watermark, which is the smallest log start offset among the live replicas. Returns `None` if
+    /// this broker does not lead the partition.
     pub fn low_watermark(&self) -> Option<Offset> {
         match &self.state.lock().role {
             Role::Leader(leader) => Some(leader.machine.low_watermark()),
@@ -159,8 +160,8 @@ impl Partition {
         }
     }
 
-    /// Tells the replica's state machine, and a leader's followers, where the log starts. If a
-    /// crash would restore an earlier start, the checkpoint file is written soon.
+    /// Reports the log start offset to the replica's state machine and, on a leader, to the followers. Also queues a
+    /// checkpoint if the new log start offset is not durable yet.
     pub(super) fn on_log_start_moved(self: &Arc<Self>, state: &mut ReplicaState) {
         let (log_start_offset, durable_log_start_offset) = (state.log.log_start_offset(), state.durable_log_start);
         self.queue_log_start(state);
@@ -191,16 +192,17 @@ impl Partition {
         }
     }
 
-    /// Whether the log start offset can be checkpointed without the other offsets. A log that was
-    /// created or truncated ignores the checkpoint files until all its offsets are checkpointed.
+    /// Whether the log start offset can be checkpointed alone, without the recovery point and the other offsets. This
+    /// is false after a log is created or truncated, because the log then ignores the checkpoint files until all its
+    /// offsets are checkpointed.
     fn is_start_independent(&self, state: &ReplicaState) -> bool {
         state.availability == Availability::Online
             && !self.is_future()
             && state.log.accepts_checkpointed_start(state.log.log_start_offset())
     }
 
-    /// Returns the log start offset to checkpoint and the log's generation, or `None` if the
-    /// replica's other offsets have to be checkpointed too.
+    /// Returns the log start offset to checkpoint and the `Log::generation` that it belongs to. Returns `None` if the
+    /// replica needs a checkpoint of all its offsets instead.
     pub fn start_to_checkpoint(&self, directory: &Arc<Directory>) -> Option<(Offset, u64)> {
         let state = self.state.lock_for_visit();
         (self.is_start_independent(&state) && Arc::ptr_eq(self.directory(), directory))
@@ -229,7 +231,7 @@ impl Partition {
         }
     }
 
-    /// Deletes the records that the leader has deleted.
+    /// Advances a follower's log start offset to `to`, because the leader has deleted the records below it.
     pub(super) fn delete_with_leader(self: &Arc<Self>, state: &mut ReplicaState, to: Offset) -> Option<FollowerEvent> {
         if let Err(error) = state.log.advance_log_start_offset(to, self.core.wall_time()) {
             self.directory().log_failed(&self.core, &error);

@@ -1,4 +1,4 @@
-//! One replica's part in group commits and checkpoints.
+//! The steps of group commits and checkpoints that concern a single replica.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,8 +20,8 @@ use crate::wakes::wake_soon;
 pub(crate) struct LogIsOffline;
 
 impl Partition {
-    /// Returns the replicas and copies that were used since the last call. They are ordered by id, so that a simulation
-    /// takes the same steps in every run.
+    /// Returns the replicas, including future replicas, that were used since the last call. They are ordered by id, so
+    /// that a simulation takes the same steps in every run.
     pub fn take_active(core: &Core) -> Vec<Arc<Partition>> {
         let active = std::mem::take(&mut *core.activity.lock());
         let mut active: Vec<_> = active.iter().filter_map(|replica| replica.upgrade()).collect();
@@ -35,14 +35,14 @@ impl Partition {
         self.core.housekeeping.checkpoint(Arc::clone(self));
     }
 
-    /// False once the replica was deleted, closed or moved to another log directory.
+    /// Whether the replica is online and stored in `directory`. False once it was deleted, closed or moved.
     pub fn is_online_in(&self, directory: &Arc<Directory>) -> bool {
         Arc::ptr_eq(self.directory(), directory) && self.state.lock_for_visit().availability == Availability::Online
     }
 
-    /// Runs periodic maintenance. If the log was idle since the last call, its files are closed.
-    /// Otherwise a flush is queued, regardless of the durability setting, so that crash recovery
-    /// has little to check.
+    /// Runs a replica's periodic maintenance. Queues a flush if the recovery point is behind the log end, whatever the
+    /// durability setting, so that crash recovery has little to scan. Closes the log's files if the log is flushed and
+    /// was idle since the last call.
     pub fn flush_or_release(self: &Arc<Self>) {
         self.delete_segments_below_start();
         self.remove_deleted_files();
@@ -81,12 +81,13 @@ impl Partition {
     /// Records that the offsets returned by [`checkpoint`](Partition::checkpoint) are on the disk.
     pub fn checkpointed(self: &Arc<Self>, checkpoint: Checkpoint, at_shutdown: bool) {
         let mut state = self.state.lock_for_visit();
-        // The path of a replica that was removed meanwhile may already belong to a new replica.
+        // Do not touch the files of a replica that was removed meanwhile, because its path may already belong to a new
+        // replica.
         let owns_path = match state.availability {
             Availability::Closed => at_shutdown,
             availability => availability == Availability::Online,
         };
-        // Offsets from before a truncation no longer apply.
+        // Also ignore the checkpoint if the log's generation has changed since, for example through a truncation.
         if !owns_path || state.log.generation() != checkpoint.generation {
             return;
         }
@@ -97,21 +98,22 @@ impl Partition {
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
-            // The log has just removed its `recovery-point-cap` file, which overrode the checkpoint. Until the removal
-            // is synced, a power failure would restore the file. (A future replica is flushed by its move.)
+            // Queue a flush to sync the removal of the `recovery-point-cap` file, which overrode the checkpoint. Until
+            // then, a power failure would restore the file. A future replica is skipped, because `DirectoryMove`
+            // flushes it.
             self.queue_flush();
         }
         state.checkpointed_start = start;
         self.update_durable_log_start(&mut state);
     }
 
-    /// Begins this log's part of a group commit in `directory`. The returned ticket covers all
-    /// records that are written so far. The flag is true if acks depend on the flush.
+    /// Begins this log's part of a group commit in `directory`. Returns a ticket that covers all records appended so
+    /// far, and whether acks depend on the flush.
     pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<(GroupTicket, bool)> {
         let mut state = self.state.lock();
         self.flush_queued.store(false, Ordering::Release);
         if !Arc::ptr_eq(self.directory(), directory) {
-            // The replica has moved since it was queued.
+            // The replica has moved to another log directory since it was queued, so queue the flush there.
             drop(state);
             self.queue_flush();
             return None;
@@ -132,7 +134,7 @@ impl Partition {
         Ok(if self.is_open_in(&state, directory)? { state.log.begin_flush() } else { None })
     }
 
-    /// Flushes the log's own files on this thread.
+    /// Flushes the log's segment files on the calling thread, bypassing the journal.
     pub fn sync_files(self: &Arc<Self>) {
         let directory = self.directory();
         if let Ok(Some(ticket)) = self.begin_sync(directory) {
@@ -186,8 +188,8 @@ impl Partition {
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
         if was_empty && state.log.recovery_point() > 0 {
-            // From now on the checkpoint proves that the replica existed, in case its files are
-            // lost.
+            // Checkpoint the first nonzero recovery point early. If the replica's files are lost later, the checkpoint
+            // entry proves that the replica existed.
             self.queue_checkpoint();
         }
         // A flush that began before a truncation does not advance the flushed offset, so another flush may be needed.
@@ -198,7 +200,8 @@ impl Partition {
             self.lead(*view);
         }
         if left {
-            // The flush is usually queued already, with the right urgency.
+            // `Delayed` is enough, because a later append has usually queued the flush already, with the urgency that
+            // it needs.
             self.queue_flush_with(FlushUrgency::Delayed);
         }
         true
@@ -280,7 +283,7 @@ pub(crate) struct Checkpoint {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
     pub compacted_upto: Offset,
-    /// The generation of the log that the offsets are from.
+    /// The `Log::generation` at the time when these offsets were read.
     pub generation: u64,
 }
 
