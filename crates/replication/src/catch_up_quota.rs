@@ -8,10 +8,11 @@ use raftsman_types::MonotonicTime;
 const BYTE: i128 = 1_000_000_000;
 /// Unused quota accumulates for at most this long.
 const MAX_SAVED: Duration = Duration::from_secs(1);
-/// The longest time that replication is throttled for having exceeded the quota. Without this cap, one large batch
-/// could stall replication for an hour at a low rate. Kafka also forgets the excess after ten seconds.
+/// The maximum debt of the quota, as time at the configured rate. Without this cap, one large batch could stall
+/// replication for an hour at a low rate. Kafka also forgets any excess after ten seconds.
 const MAX_OWED: Duration = Duration::from_secs(10);
-/// Once the quota is used up, transfers resume only when this much time's worth of quota has accrued again.
+/// Once the quota is used up, transfers resume only after it has refilled by the bytes that the rate allows in this
+/// time.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
 
 /// The replication throttle (KIP-73): a token bucket for the bytes that a broker sends, or receives, for throttled
@@ -35,8 +36,8 @@ impl Default for CatchUpQuota {
 }
 
 impl CatchUpQuota {
-    /// Sets the rate, from 0 to [`i64::MAX`], which means no limit. A new rate starts without any
-    /// excess or saved quota. Returns whether the rate changed.
+    /// Sets the rate in bytes per second. [`i64::MAX`] means no limit. Changing the rate resets the available quota to
+    /// zero, which also clears any debt. Returns whether the rate changed.
     pub fn set_rate(&mut self, bytes_per_second: i64, now: MonotonicTime) -> bool {
         let changes = bytes_per_second != self.bytes_per_second;
         if changes {
@@ -118,7 +119,7 @@ mod tests {
                 for _ in 0..3 {
                     let allowance = quota.allowance(at(ms));
                     if allowance > 0 {
-                        // At least one batch, or as many as are allowed.
+                        // Send as many whole batches as the allowance covers, but at least one.
                         let bytes = (allowance / batch).max(1) * batch;
                         quota.spend(bytes, at(ms));
                         passed += bytes as u64;

@@ -10,7 +10,7 @@ use raftsman_types::{MonotonicTime, Offset};
 /// subscriptions.
 const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// The window stops limiting catch-up traffic once this many bytes were sent with no append to any of the follower's
-/// partitions, because there are then no produce requests to delay.
+/// partitions. Without appends, catch-up traffic cannot delay any produce request.
 const QUIET_FROM_BYTES: usize = 64 << 20;
 /// The cap on `earned_bytes`, the catch-up bytes that may be sent although the window is full. Each append to a
 /// partition in which the follower lags increases `earned_bytes` by the size of the append.
@@ -37,8 +37,8 @@ pub struct CatchUpWindow {
     waiting: VecDeque<u32>,
     /// Whether the next tick returns all waiting subscriptions.
     checks_all: bool,
-    /// The subscription that was served last, and how many bytes it was sent consecutively. One subscription
-    /// is served for a whole window, so that the follower has few files to sync.
+    /// The subscription that was served last, and the bytes sent for it in a row. A subscription keeps its turn until
+    /// it has sent a window's worth of bytes, so that each of the follower's flushes syncs few files.
     turn: (u32, usize),
 }
 
@@ -61,7 +61,8 @@ impl CatchUpWindow {
         self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes >= QUIET_FROM_BYTES
     }
 
-    /// Records an append to one of the follower's partitions. `is_behind` says whether the follower lags there.
+    /// Records an append to one of the follower's partitions. `is_behind` is whether the follower is catching up in
+    /// that partition.
     pub fn on_append(&mut self, bytes: usize, is_behind: bool) {
         self.quiet_bytes = 0;
         if is_behind {
@@ -142,7 +143,7 @@ mod tests {
         MonotonicTime::from_millis(ms)
     }
 
-    /// Sends pieces of 100 bytes, one offset each, until the window closes. Returns their number.
+    /// Sends chunks of 100 bytes, one offset each, until the window is full. Returns the number of chunks.
     fn fill(window: &mut CatchUpWindow, from: Offset) -> i64 {
         let mut pieces = 0;
         while window.is_open() && pieces < 1000 {

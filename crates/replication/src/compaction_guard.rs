@@ -17,7 +17,7 @@ use raftsman_types::Offset;
 #[derive(Debug, Clone)]
 pub struct CompactionGuard {
     replicated_offset: Offset,
-    /// The highest value that `replicated_offset` has had. That offset itself can fall when a replica is added.
+    /// The highest value that `replicated_offset` has had. `replicated_offset` can decrease when a replica is added.
     removable_below: Offset,
 }
 
@@ -39,8 +39,8 @@ impl CompactionGuard {
         self.removable_below = self.removable_below.max(offset);
     }
 
-    /// Whether compaction may have removed tombstones or markers that a follower with log end offset `end`
-    /// still needs. `compacted` ranges from this log's start to the end of its compacted part.
+    /// Whether compaction may have removed tombstones or markers that a follower with log end offset `end` still needs.
+    /// `compacted` is the offset range of this log that has been compacted.
     pub fn may_have_removed_after(&self, end: Offset, compacted: Range<Offset>) -> bool {
         compacted.start < end && end < compacted.end.min(self.removable_below)
     }

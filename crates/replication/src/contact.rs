@@ -7,8 +7,8 @@ use raftsman_types::{MonotonicTime, PauseDetector};
 
 use crate::FollowerConfirmation;
 
-/// The maximum number of heartbeat responses that are queued until this broker has applied their metadata
-/// version. One response arrives in each heartbeat interval.
+/// The maximum length of `ControllerContact::waiting`: the heartbeat responses that refer to metadata which this broker
+/// has not applied yet. One response arrives per heartbeat interval.
 const MAX_WAITING: usize = 32;
 
 /// Decides whether this broker's partition leaders may keep serving clients, based on its heartbeats to the active
@@ -26,12 +26,12 @@ const MAX_WAITING: usize = 32;
 pub struct ControllerContact {
     session_timeout: Duration,
     /// The send time of the last heartbeat that renewed the session. A heartbeat renews the session once its response
-    /// has arrived and this broker has applied the metadata version in that response.
+    /// has arrived and this broker has applied the `MetadataImage::version` named in the response.
     last: MonotonicTime,
-    /// The metadata version that this broker's replicas have applied.
+    /// The `MetadataImage::version` that this broker's replicas have applied.
     metadata_version: u64,
-    /// Heartbeat responses that are ahead of this broker's metadata, as (metadata version, heartbeat send time). Each
-    /// renews the session once this broker has applied its version.
+    /// Heartbeat responses that are ahead of this broker's metadata, as (`MetadataImage::version`, heartbeat send
+    /// time). Each response renews the session once this broker has applied its version.
     waiting: VecDeque<(u64, MonotonicTime)>,
     /// Whether the controller has fenced this broker or no longer knows its registration, while this broker's metadata
     /// does not show the new leaders yet.
@@ -54,8 +54,9 @@ impl ControllerContact {
         }
     }
 
-    /// Records the response to a heartbeat that was *sent* at `sent`. The session starts then, not with the response.
-    /// `metadata_version` is what the controller had committed when it responded.
+    /// Records the response to a heartbeat. The renewed session starts at `sent`, the heartbeat's send time, not when
+    /// the response arrives. `metadata_version` is the `MetadataImage::version` that the controller had committed when
+    /// it responded.
     pub fn on_heartbeat_response(&mut self, sent: MonotonicTime, metadata_version: u64) {
         if metadata_version <= self.metadata_version {
             return self.count(sent);
@@ -79,9 +80,9 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// Stops this broker's leaders from serving clients, because the controller has fenced the broker or does not
-    /// know its registration, although the metadata does not show that yet. This lasts until a later heartbeat renews
-    /// the session or the broker registers again.
+    /// Stops this broker's leaders from serving clients until a later heartbeat renews the session or the broker
+    /// registers again. Call it when the controller has fenced the broker or does not know its registration, even if
+    /// the metadata does not show that yet.
     pub fn depose(&mut self) {
         self.waiting.clear();
         self.is_deposed = true;
@@ -92,7 +93,7 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// Whether the controllers have said that other brokers may lead this broker's partitions.
+    /// Whether the controller has fenced this broker or no longer knows its registration: see [`depose`](Self::depose).
     pub fn is_deposed(&self) -> bool {
         self.is_deposed
     }
@@ -144,7 +145,8 @@ impl ControllerContact {
         now < self.listens_until && !self.is_deposed && !self.is_live(now)
     }
 
-    /// Ends the wait after a pause, because this broker now knows what happened during it.
+    /// Makes [`is_listening`](Self::is_listening) return false. Call it once this broker knows whether its leaders were
+    /// replaced during the process pause.
     pub fn stop_listening(&mut self) {
         self.listens_until = MonotonicTime::default();
     }

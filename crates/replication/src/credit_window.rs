@@ -10,10 +10,11 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 
 /// The bytes of records that a leader may send before the follower has processed them.
 ///
-/// The follower times *rounds*. A round begins when the follower returns credit, and ends with the first frame that the
-/// leader could not have sent without that credit. A round takes one round trip if the credit limits the stream, and
-/// longer otherwise. The window aims at twice the bytes that arrive in the time of the shortest round, so it doubles
-/// until that no longer raises the throughput. The leader takes no part in the measurement.
+/// The follower sizes the window by timing *rounds*, without help from the leader. A round begins when the follower
+/// returns credit, and ends with the first frame that the leader could not have sent without that credit. A round takes
+/// one round trip if the credit limits the stream, and longer otherwise. The target size is twice the bytes that arrive
+/// during the shortest round's duration. So the window keeps doubling until a larger window no longer raises the
+/// throughput.
 #[derive(Debug)]
 pub struct CreditWindow {
     min_size: usize,
@@ -42,7 +43,8 @@ impl CreditWindow {
         self.size - self.min_size
     }
 
-    /// Returns the credit to send for a processed frame with `bytes` of records. `max_extra_bytes` limits the window.
+    /// Returns the credit to send for a processed frame with `bytes` of records. The window may exceed its minimum size
+    /// by at most `max_extra_bytes`.
     pub fn on_processed(&mut self, bytes: usize, max_extra_bytes: usize, now: MonotonicTime) -> usize {
         if let Some(round) = self.round.take_if(|round| round.bytes >= round.size) {
             self.end_round(&round, now);
@@ -50,7 +52,8 @@ impl CreditWindow {
         self.round.get_or_insert(Round { began: now, size: self.size, bytes: 0 }).bytes += bytes;
         let before = self.size;
         let wanted = self.target.clamp(self.min_size, self.min_size + max_extra_bytes);
-        // Credit cannot be revoked, only withheld. Half is still returned, so that the stream does not pause.
+        // Granted credit cannot be revoked, so the window shrinks by returning less credit than the frame used. Return
+        // at least half of `bytes`, so that the stream does not stall.
         self.size = wanted.max(before.saturating_sub(bytes / 2));
         self.size + bytes - before
     }
@@ -61,8 +64,8 @@ impl CreditWindow {
             self.target = self.min_size;
             return;
         }
-        // At the minimum window size, measure the shortest round afresh. This adapts to a rise in network latency,
-        // which first shrinks the window to its minimum.
+        // Reset `shortest_round` whenever the window is at its minimum size. A rise in network latency shrinks the
+        // window to that size, and the reset lets it grow again for the new latency.
         self.shortest_round = if round.size == self.min_size { took } else { self.shortest_round.min(took) };
         self.target = (2.0 * round.bytes as f64 * self.shortest_round.div_duration_f64(took)) as usize;
     }
@@ -77,7 +80,7 @@ mod tests {
     const MIB: usize = 1 << 20;
     const FRAME_BYTES: usize = 100_000;
 
-    /// A leader with an endless backlog, and its follower.
+    /// Simulates a network link between a leader with an endless backlog and its follower.
     struct Link {
         window: CreditWindow,
         max_extra_bytes: usize,

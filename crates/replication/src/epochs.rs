@@ -1,10 +1,10 @@
 //! Whether the logs of a follower and its leader agree, and where to truncate the follower's if
 //! not.
 //!
-//! If two logs have a record of the same epoch at the same offset, they agree on everything below
-//! it: an epoch has one leader, and a leader only appends. So the leader compares the *last epoch
-//! and the end* of the follower's log with its own log (KIP-279, KIP-595). The follower truncates
-//! its log and asks again until the response is [`LogComparison::Agree`].
+//! If two logs have a record of the same epoch at the same offset, they agree on all earlier records, because an epoch
+//! has one leader and a leader only appends. So the leader compares only the follower's *last epoch and log end offset*
+//! with its own log (KIP-279, KIP-595). The follower truncates its log and subscribes again until the result is
+//! [`LogComparison::Agree`].
 //!
 //! After the metadata is restored from a backup, a leader epoch can be assigned a second time. The caller detects a
 //! reused epoch from the follower's last batch, and then passes a [`LeaderLog`] that omits this epoch.
@@ -14,7 +14,7 @@ use raftsman_types::{LeaderEpoch, Offset};
 /// A follower's log, as described in its subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogEnd {
-    /// The log start that would survive a crash.
+    /// The log start offset that recovery would restore after a crash.
     pub start: Offset,
     pub end: Offset,
     /// The last epoch in the follower's log; [`LeaderEpoch::NONE`] if there is none.
@@ -26,8 +26,8 @@ pub struct LogEnd {
 pub struct LeaderLog {
     pub start: Offset,
     pub end: Offset,
-    /// The largest epoch in the leader's log that is not later than the follower's last one, and
-    /// its end offset. `None` if the leader has deleted all records of those epochs.
+    /// The largest epoch in the leader's log that is at most the follower's last epoch, and its end offset. `None` if
+    /// the leader has no records left of any such epoch.
     pub epoch_end: Option<(LeaderEpoch, Offset)>,
 }
 
@@ -36,17 +36,17 @@ pub struct LeaderLog {
 pub enum LogComparison {
     /// The follower's log is a prefix of the leader's.
     Agree,
-    /// The logs differ. The follower has to truncate to the end of `epoch`, at most to `end`, and
-    /// ask again.
+    /// The logs diverge. The follower has to truncate to `end`, or to its own end of `epoch` if that is lower, and then
+    /// subscribe again.
     Diverging {
         /// The last epoch that both logs may have.
         epoch: LeaderEpoch,
         /// The end offset of that epoch in the leader's log.
         end: Offset,
     },
-    /// The leader has none of the follower's records, or cannot compare them. The follower has to restart its log at
-    /// the leader's log start: the follower's records below that offset may come from an earlier leader and be on no
-    /// other replica.
+    /// The leader has none of the follower's records, or cannot compare them. The follower has to discard its log and
+    /// restart at the leader's log start offset. It cannot keep its records below that offset, because they may be
+    /// uncommitted records from an earlier leader.
     OutOfRange,
 }
 
@@ -70,8 +70,8 @@ pub fn compare(follower: LogEnd, leader: LeaderLog) -> LogComparison {
 
 /// Returns where a follower truncates its log after the response `Diverging`.
 ///
-/// `own` is the largest epoch in the follower's log that is not later than the leader's, with its end offset.
-/// `start` is the follower's log start offset.
+/// `leader_end` is the `end` of that response. `own` is the largest epoch in the follower's log that is at most the
+/// response's `epoch`, with its end offset. `start` is the follower's log start offset.
 pub fn truncation_point(leader_end: Offset, own: Option<(LeaderEpoch, Offset)>, start: Offset) -> Offset {
     match own {
         Some((_, own_end)) => own_end.min(leader_end).max(start),

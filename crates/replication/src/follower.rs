@@ -19,7 +19,7 @@ pub enum FollowerEvent {
     Connected,
     /// The stream broke, and all its subscriptions have ended.
     Disconnected,
-    /// The driver has assigned this number to the subscription that [`FollowerEffect::Subscribe`] requested.
+    /// The caller has assigned this number to the subscription that [`FollowerEffect::Subscribe`] requested.
     SubscriptionAssigned {
         subscription: u32,
     },
@@ -42,8 +42,8 @@ pub enum FollowerEvent {
     },
     /// The records of the last [`FollowerEffect::Append`] do not continue the log or are corrupt.
     AppendRejected,
-    /// The disk is full: the records of the last [`FollowerEffect::Append`] do not fit, or a check
-    /// has found no space.
+    /// The disk is full: the records of the last [`FollowerEffect::Append`] do not fit, or
+    /// [`FollowerEffect::CheckDisk`] has found no space.
     DiskFull,
     /// The disk has space again.
     DiskHasSpace,
@@ -78,7 +78,7 @@ pub enum FollowerEvent {
         error: ErrorCode,
         log_start_offset: Offset,
     },
-    /// The driver has completed a [`FollowerEffect::Truncate`] or [`FollowerEffect::Restart`].
+    /// The caller has completed a [`FollowerEffect::Truncate`] or [`FollowerEffect::Restart`].
     Truncated {
         log: LogPosition,
         /// The last epoch in the log.
@@ -89,7 +89,7 @@ pub enum FollowerEvent {
     Tick,
 }
 
-/// What the driver of a follower has to do, in this order.
+/// An action that the caller of [`Follower::step`] has to carry out. Effects must be carried out in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FollowerEffect {
     /// Subscribe with this position and report the subscription's number with
@@ -137,7 +137,7 @@ pub enum FollowerEffect {
 enum FollowerState {
     /// There is no stream.
     Disconnected,
-    /// A subscription was asked for and has no number yet.
+    /// [`FollowerEffect::Subscribe`] was emitted, and [`FollowerEvent::SubscriptionAssigned`] has not arrived yet.
     Subscribing,
     /// Records may arrive for the subscription with this number.
     Subscribed(u32),
@@ -149,7 +149,7 @@ enum FollowerState {
     Fenced,
 }
 
-/// The follower of one leader in one leader epoch.
+/// A follower replica's state machine, valid for one leader and one leader epoch.
 #[derive(Debug, Clone)]
 pub struct Follower {
     leader: BrokerId,
@@ -159,9 +159,9 @@ pub struct Follower {
     last_epoch: LeaderEpoch,
     last_record_epoch: LeaderEpoch,
     high_watermark: Offset,
-    /// The leader's last high watermark, which may be past the end of this log.
+    /// The latest high watermark received from the leader. It may be beyond this log's end.
     leaders_high_watermark: Offset,
-    /// The leader's last log start, which may be past the records that this log has.
+    /// The latest log start offset received from the leader. It may be beyond this log's end.
     leaders_log_start: Offset,
     /// The log start that would survive a crash.
     durable_start: Offset,
@@ -171,7 +171,8 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// Starts to follow. The log is not truncated before the leader has responded.
+    /// Creates a disconnected follower. It does not truncate the log until the leader has responded to its
+    /// subscription.
     pub fn new(
         leader: BrokerId,
         leader_epoch: LeaderEpoch,
@@ -336,19 +337,19 @@ impl Follower {
         effects: &mut Vec<FollowerEffect>,
     ) {
         let known = |epoch: LeaderEpoch| epoch != LeaderEpoch::NONE;
-        // Skip the epoch check for a subscription's first records, because the leader has already compared
-        // the logs. Their previous epoch may differ from this log's: where compaction left a gap, each log
-        // only knows where the epochs of its own batches begin.
+        // Skip the epoch check for a subscription's first records, because the leader has already compared the logs.
+        // The check could also fail wrongly there: if compaction has left an offset gap, the two logs can assign
+        // different epochs to the offsets in the gap.
         let same_epoch = !std::mem::replace(&mut self.has_data, true)
             || previous_epoch == self.last_record_epoch
             || !known(previous_epoch)
             || !known(self.last_record_epoch);
         let follows_on = previous_offset == self.log.end && same_epoch;
         if !follows_on {
-            // The leader has the wrong position for this log. Subscribe again with the right one.
+            // The records do not continue this log. Subscribe again to tell the leader the correct position.
             return self.subscribe(effects);
         }
-        // Only written records can be committed here, so the high watermark rises after the append.
+        // The high watermark must not pass the log end, so only store the leader's value now. `on_append` applies it.
         self.leaders_high_watermark = high_watermark;
         self.leaders_log_start = log_start_offset;
         effects.push(FollowerEffect::Append);
@@ -403,8 +404,8 @@ impl Follower {
 
     fn raise_high_watermark(&mut self, leaders: Offset, effects: &mut Vec<FollowerEffect>) {
         let to = leaders.min(self.log.end);
-        // A new leader may know an older high watermark than its predecessor. What was committed
-        // stays committed.
+        // Never lower the high watermark. A new leader may report a lower one than its predecessor, but committed
+        // records stay committed.
         if to > self.high_watermark {
             self.high_watermark = to;
             effects.push(FollowerEffect::HighWatermarkAdvanced { to });
@@ -444,7 +445,7 @@ impl Follower {
     fn on_truncation(&mut self, log: LogPosition, last_epoch: LeaderEpoch, last_record_epoch: LeaderEpoch) {
         self.log = log;
         self.leaders_log_start = 0;
-        // The durable log start offset is unknown until the driver reports it.
+        // The durable log start offset is unknown until the next `LogStartMoved` event reports it.
         self.durable_start = 0;
         self.last_epoch = last_epoch;
         self.last_record_epoch = last_record_epoch;
