@@ -16,7 +16,7 @@ use raftsman_types::{ErrorCode, WallTime};
 pub(crate) use self::current::{CurrentImage, DeletionPermit};
 use crate::{AppendError, FetchSettings, ReplicaConfig};
 
-/// A topic's settings, in the form that its replicas here need.
+/// A topic's effective settings for its replicas on this broker.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct TopicSettings {
     pub log: LogConfig,
@@ -28,7 +28,8 @@ pub(crate) struct TopicSettings {
     /// The topic's `leader.replication.throttled.replicas`. The list is shared, because it may be
     /// long and many partitions use it.
     pub throttled_leaders: Arc<ThrottledReplicas>,
-    /// The topic's `follower.replication.throttled.replicas`, which are throttled only while they are out of sync.
+    /// The topic's `follower.replication.throttled.replicas`. A listed replica is throttled only while it is outside
+    /// the ISR.
     pub throttled_followers: Arc<ThrottledReplicas>,
     pub schema_validation: Option<SchemaValidation>,
     /// The topic's mirror state while a cluster link keeps it read-only.
@@ -42,7 +43,7 @@ pub(crate) struct TopicSettings {
 }
 
 impl TopicSettings {
-    /// The settings that apply to a topic on this broker. An invalid value never causes a deletion.
+    /// Returns the settings that apply to a topic on this broker. An invalid value never causes records to be deleted.
     fn of(topic: &str, image: &MetadataImage, config: &ReplicaConfig) -> TopicSettings {
         let (settings, invalid) = image.topic_config_or_keep(topic, config.broker_id, &config.file);
         TopicSettings {
@@ -66,7 +67,8 @@ impl TopicSettings {
     }
 
     /// Disables retention and DeleteRecords for a mirror topic, which follows the source's log start offset instead.
-    /// Retention depends on where this cluster rolls its segments, and could remove records that the source still has.
+    /// Local retention could delete records that the source still has, because the two clusters roll segments at
+    /// different offsets.
     fn mirrored(mut self, mirror: Option<&Arc<Mirror>>) -> TopicSettings {
         self.mirror = mirror.cloned();
         if mirror.is_some() {
@@ -80,7 +82,8 @@ impl TopicSettings {
         self
     }
 
-    /// Validates a client's records and returns their batch, converted if the topic asks for that.
+    /// Validates a client's records and returns them as one batch. The batch is recompressed or converted if the
+    /// topic's settings or a legacy format require it.
     pub fn validate(
         &self,
         records: &Bytes,
@@ -207,7 +210,7 @@ mod tests {
 
     use super::*;
 
-    /// The settings of a replica whose topic has these settings.
+    /// Returns the `TopicSettings` of a topic with these config overrides.
     fn settings_of(settings: &[(&str, &str)]) -> TopicSettings {
         let mut image = MetadataImage::default();
         for (key, value) in settings {

@@ -1,9 +1,9 @@
-//! The replicas of a broker without threads, tasks, sockets or clocks of their own, for
-//! simulations.
+//! A broker's replicas for simulations, without threads, tasks, sockets or clocks of their own.
 //!
-//! A simulation runs the production code for everything else: appends, idempotence, waiting for commits, group commit,
+//! Apart from those, a simulation runs the production code: appends, idempotence, waiting for commits, group commit,
 //! ISR proposals, role changes, truncation, applying metadata, starting and stopping. The owner of a
-//! [`SteppedReplicas`] takes the steps that the drivers would take, one at a time and in any order:
+//! [`SteppedReplicas`] calls these methods in place of the background threads and tasks, one at a time and in any
+//! order:
 //!
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
 //!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
@@ -62,7 +62,7 @@ pub struct SteppedReplicas {
 pub enum CommitState {
     Waiting,
     Committed,
-    /// The records may be committed or not; this broker cannot tell any more.
+    /// The wait has failed. This broker cannot tell whether the records will be committed.
     Failed(AppendError),
 }
 
@@ -70,7 +70,7 @@ pub enum CommitState {
 pub struct CommitWait(Option<oneshot::Receiver<CommitOutcome>>);
 
 impl CommitWait {
-    /// Returns the current state. Do not call it again once that is not
+    /// Returns the current state. Do not call it again after it has returned a state other than
     /// [`Waiting`](CommitState::Waiting).
     pub fn state(&mut self) -> CommitState {
         let Some(receiver) = &mut self.0 else { return CommitState::Committed };
@@ -96,8 +96,8 @@ pub struct DeletionWait {
 }
 
 impl DeletionWait {
-    /// Polls the wait. Returns `None` while it is pending, and then the low watermark, as
-    /// [`ReplicaManager::await_deletion`] does. Do not call it again after that.
+    /// Returns `None` while the deletion is pending, and then the same result as [`ReplicaManager::await_deletion`]:
+    /// the low watermark. Do not call it again after it has returned `Some`.
     ///
     /// # Errors
     /// As for [`ReplicaManager::await_deletion`].
@@ -127,7 +127,7 @@ impl DeletionWait {
         self.tiered_start.is_some()
     }
 
-    /// Starts to wait for the replicas, once the log start offset has moved.
+    /// Starts to wait for the followers to delete the records, if `moving` has completed.
     fn wait_for_replicas(&mut self) -> Result<(), DeleteRecordsError> {
         let Some(moving) = &mut self.moving else { return Ok(()) };
         let Poll::Ready(moved) = moving.as_mut().poll(&mut Context::from_waker(Waker::noop())) else { return Ok(()) };
@@ -158,7 +158,7 @@ impl SteppedReplicas {
         clock: Arc<dyn Clock>,
     ) -> Result<SteppedReplicas, OpenError> {
         assert_eq!(config.fetchers, 1, "a simulation has one stream for each leader");
-        // A fixed hash key: a random one would order the keys differently in each run.
+        // Give the cleaner a fixed hash key, so that simulations are deterministic.
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
         let manager = ReplicaManager::open_in(ManualDrivers, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
@@ -251,8 +251,8 @@ impl SteppedReplicas {
         self.manager.core().housekeeping.is_urgent()
     }
 
-    /// Starts one group commit for each directory that has something to flush. Complete it before
-    /// the directory's next one begins, as the flusher thread does.
+    /// Starts one group commit for each log directory that has something to flush. Complete a directory's [`Flush`]
+    /// before starting its next one, as the flusher thread does.
     pub fn begin_flush(&self) -> Vec<Flush> {
         let mut flushes = Vec::new();
         for (index, directory) in self.manager.inner.directories.iter().enumerate() {
@@ -267,7 +267,8 @@ impl SteppedReplicas {
         flushes
     }
 
-    /// Takes the next step of each journal rotation that is due or under way. Returns whether one is under way.
+    /// Takes the next step of each journal rotation that is due or in progress. Returns whether any rotation is still
+    /// in progress.
     pub fn write_behind(&mut self) -> bool {
         let inner = &self.manager.inner;
         for (turn, directory) in self.turns.iter_mut().zip(inner.directories.iter()) {
@@ -280,7 +281,7 @@ impl SteppedReplicas {
         self.turns.iter().any(Option::is_some)
     }
 
-    /// Starts to compact the next due log. Finish it before the next one begins, as the cleaner
+    /// Starts to compact the next log that is due. Finish this compaction before starting another, as the cleaner
     /// thread does.
     pub fn begin_cleaning(&self) -> Option<Cleaning> {
         self.cleaner.choose(&self.manager.inner).map(Cleaning)
@@ -306,7 +307,7 @@ impl SteppedReplicas {
         due.map(|due| inner.moves.step(due, &inner.core, &inner.directories)).is_some()
     }
 
-    /// The next request for the controller, if any leader wants an ISR change.
+    /// Takes the queued ISR changes as one request for the controller. Returns `None` if none are queued.
     pub fn isr_request(&self) -> Option<IsrRequest> {
         self.manager.core().isr_queue.take().map(IsrRequest)
     }
@@ -318,7 +319,7 @@ impl SteppedReplicas {
         core.remote.as_ref().map(|remote| remote.take_work(core)).unwrap_or_default()
     }
 
-    /// The next requests for the controller, if any leader wants to change its remote log.
+    /// Takes the queued remote log changes, batched into requests for the controller.
     pub fn remote_log_commits(&self) -> Vec<RemoteLogCommit> {
         let Some(remote) = &self.manager.core().remote else { return Vec::new() };
         remote.commits.take().into_iter().map(|batch| RemoteLogCommit(batch, Arc::clone(remote))).collect()
@@ -410,7 +411,7 @@ pub struct FollowerStream {
 }
 
 impl FollowerStream {
-    /// The next frame to send, if there is one. The first one is the hello.
+    /// The next frame to send, if there is one. The first frame carries `pb::Hello`.
     pub fn next_frame(&self) -> Option<pb::FollowerFrame> {
         ready(self.frames.poll_frame(&mut Context::from_waker(Waker::noop())))
     }

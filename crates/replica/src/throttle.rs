@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 pub(crate) struct Throttle {
     leader: Quota,
     follower: Quota,
-    /// For moves between this broker's log directories.
+    /// The quota for moves between this broker's log directories.
     moves: Quota,
     /// How many times the follower rate has changed.
     changes: AtomicU64,
@@ -39,7 +39,7 @@ impl Throttle {
         self.moves.state.lock().set_rate(image.directory_move_rate(broker), now);
     }
 
-    /// How many bytes may be copied to another log directory now. If 0, wait and ask again.
+    /// Returns how many bytes may be copied to another log directory now. If that is 0, the caller should retry later.
     pub fn move_allowance(&self, now: MonotonicTime) -> usize {
         self.moves.state.lock().allowance(now)
     }
@@ -58,7 +58,7 @@ impl Throttle {
         self.quota(side).is_set.load(Ordering::Acquire)
     }
 
-    /// How many bytes may be sent now. If 0, wait and ask again.
+    /// Returns how many bytes the quota of `side` allows now. If that is 0, the caller should retry later.
     pub fn allowance(&self, side: ThrottledSide, now: MonotonicTime) -> usize {
         self.quota(side).state.lock().allowance(now)
     }

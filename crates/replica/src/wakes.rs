@@ -1,8 +1,8 @@
-//! Collects the wake-ups of other threads during work on many partitions.
+//! Defers this thread's wake-ups of other threads until it has processed all partitions of a request or frame.
 //!
-//! If a thread is woken after the first partition of a request, it finds work only for that partition, and has to be
-//! woken again for the next. These wake-ups cost more than the work itself. If the thread is woken once at the end, one
-//! flush, message or response covers all partitions.
+//! A thread that is woken after the first partition finds work only for that partition, and has to be woken again for
+//! the next. Those wake-ups cost more than the work itself. With a single wake-up at the end, one flush, message or
+//! response covers all partitions.
 
 use std::cell::RefCell;
 use std::marker::PhantomData;
@@ -45,7 +45,7 @@ impl Drop for HeldWakes {
     }
 }
 
-/// Like [`run_soon`], but does nothing if the same wake-up is held back already.
+/// Like [`run_soon`], but does nothing if a call of `wake` on the same `target` is already deferred.
 pub(crate) fn wake_soon<T: 'static>(target: &Arc<T>, wake: fn(&T)) {
     let key = Some((Arc::as_ptr(target).addr(), wake as usize));
     let is_held = HELD.with_borrow(|held| held.iter().flatten().rev().take(MAX_SEARCHED).any(|other| other.0 == key));

@@ -23,7 +23,7 @@ thread_local! {
 }
 
 impl Partition {
-    /// Starts to follow a leader, or continues with changed settings.
+    /// Makes this replica follow `leader` over `stream`. If it already does so in `epoch`, only applies `durability`.
     pub fn follow(
         self: &Arc<Self>,
         leader: BrokerId,
@@ -49,7 +49,8 @@ impl Partition {
             return;
         }
         if state.latest_epoch() > epoch {
-            // Truncating to the log end removes the log's newer epoch if that epoch has no records.
+            // The log has a newer epoch than the metadata. If that epoch has no records, truncating to the log end
+            // removes it.
             let end = state.log.log_end_offset();
             if let Err(error) = state.log.truncate_to(end) {
                 return self.directory().log_failed(&self.core, &error);
@@ -104,8 +105,8 @@ impl Partition {
         waits
     }
 
-    /// Handles the leader's response to a subscription, or its new watermarks. Returns whether the follower
-    /// needs a tick.
+    /// Handles the leader's response to a subscription, or a watermark update from the leader. Returns whether the
+    /// follower needs a tick.
     pub fn on_subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, response: pb::SubscriptionState) -> bool {
         use pb::subscription_state::State as Reply;
         let mut state = self.state.lock();
@@ -134,8 +135,8 @@ impl Partition {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // Ignore a message type that only a newer leader knows. The follower is not waiting for it, because it
-            // cannot be the response to a request of this version.
+            // Ignore an unknown message type, which a leader of a newer version may send. The follower cannot be
+            // waiting for such a message, because it never sends a request that has this response.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
@@ -173,7 +174,7 @@ impl Partition {
                         // Write buffered records first: the leader treats everything below the
                         // reported log end as written.
                         if !self.write_out(state) {
-                            // The disk is full or too many files are open, so the follower
+                            // The write failed because the disk is full or too many files are open. The follower
                             // subscribes later.
                             events.push(FollowerEvent::AppendRejected);
                             continue;
@@ -187,7 +188,8 @@ impl Partition {
                         let records = payload.take().unwrap_or_default();
                         events.extend(self.append_from_leader(state, leader_epoch, records));
                     }
-                    // Truncating on an unresponsive disk would block the stream, which also serves other directories.
+                    // Postpone the truncation while the disk is unresponsive. It would block the replication stream,
+                    // which also serves replicas in other log directories.
                     FollowerEffect::Truncate { .. } | FollowerEffect::Restart { .. } if self.is_disk_unresponsive() => {
                         events.push(FollowerEvent::AppendRejected);
                     }
@@ -237,8 +239,8 @@ impl Partition {
             && self.is_replaceable()
     }
 
-    /// Whether this replica can be replaced with an empty one: another broker leads, and this one
-    /// is in neither the ISR nor the ELR.
+    /// Whether this replica can be replaced with an empty one: the partition has a leader, and this broker is in
+    /// neither the ISR nor the ELR.
     pub fn is_replaceable(&self) -> bool {
         let image = self.core.image();
         image
@@ -271,8 +273,8 @@ impl Partition {
     }
 
     fn check_disk(&self) -> FollowerEvent {
-        // Resume only when there is enough space for client writes. With less, the next record
-        // would fill the disk again.
+        // Resume replication only when the disk has enough free space for client writes. With less free space, the next
+        // record would fill the disk again.
         let has_space = self.directory().has_space(1, true);
         if has_space { FollowerEvent::DiskHasSpace } else { FollowerEvent::DiskFull }
     }
@@ -302,8 +304,8 @@ impl Partition {
                     log_end_offset: state.log.log_end_offset(),
                     last_epoch: state.latest_epoch(),
                 };
-                // The append resets this log if the leader's log start offset is in the middle of the first batch, so
-                // that the whole batch can be stored.
+                // If the leader's log start offset is in the middle of the first batch, the append has reset this log
+                // in order to store the whole batch. A reset changes the log's generation.
                 let begun_anew = state.log.generation() != generation;
                 // Events are taken from the end of the list.
                 begun_anew.then(|| self.recheck_durable_log_start(state)).into_iter().chain([appended]).collect()
@@ -339,14 +341,14 @@ impl Partition {
 
     fn on_truncated(self: &Arc<Self>, state: &mut ReplicaState, done: Result<(), raftsman_log::LogError>) -> Events {
         match done {
-            // Nothing was changed. The follower subscribes again later and is told again where the
-            // logs diverge.
+            // The log is unchanged. The follower subscribes again later, and the leader then repeats where the logs
+            // diverge.
             Err(error) if error.is_out_of_files() => {
                 self.directory().out_of_files(&self.core, &error);
                 return smallvec![FollowerEvent::AppendRejected];
             }
-            // The log is unchanged. The follower subscribes again when the disk has space, and is
-            // told again where to truncate.
+            // The log is unchanged. The follower subscribes again when the disk has space, and the leader then repeats
+            // where the logs diverge.
             Err(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot truncate the log while the disk is full: {error}");
                 self.directory().out_of_space();

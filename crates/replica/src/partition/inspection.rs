@@ -14,8 +14,8 @@ pub struct ReplicaDescription {
     pub partition: i32,
     /// Bytes of all segments.
     pub size_bytes: u64,
-    /// How many records the log end is behind the high watermark that the replica knows. For a future
-    /// replica: the lag behind the current replica's log end.
+    /// The number of offsets by which the log end is behind the high watermark. For a future replica, the number by
+    /// which its log end is behind the current replica's log end.
     pub offset_lag: Offset,
     /// Whether this is a future replica, which will replace the current replica in another log directory.
     pub is_future: bool,
@@ -38,9 +38,9 @@ pub struct ReplicaInspection {
     /// Records below this offset are synced to disk.
     pub flushed_offset: Offset,
     pub log_end_offset: Offset,
-    /// Increases whenever the log is truncated or restarted.
+    /// Increases whenever the log is truncated, or emptied and reset to a new offset.
     pub cuts: u64,
-    /// Increases whenever a compacted segment replaces others.
+    /// Increases whenever segments are replaced by compaction, a repair or a move to another log directory.
     pub swaps: u64,
     /// Whether the replica's log directory has failed.
     pub is_offline: bool,
@@ -85,7 +85,7 @@ impl Partition {
         (state.availability == Availability::Online).then_some(LogSummary { end, high_watermark, epochs })
     }
 
-    /// The producers in the log. Followers serve this request, too.
+    /// Returns the log's active producers, for DescribeProducers. Works on followers as well as on the leader.
     pub fn active_producers(&self) -> Result<Vec<ActiveProducer>, FetchError> {
         let state = self.state.lock();
         self.check_epoch(&state, None)?;
@@ -122,8 +122,8 @@ impl Partition {
         }
     }
 
-    /// Reads batches of the log from an offset on, committed or not. Also works after the directory
-    /// has failed, because what was committed before stays committed.
+    /// Reads batches starting at `from`, including uncommitted ones. Works even after the log directory has failed,
+    /// because records that were committed before the failure stay committed.
     pub fn inspect_log(&self, from: Offset, max_bytes: usize) -> Result<Vec<Bytes>, ReadError> {
         let state = self.state.lock();
         let end = state.log.log_end_offset();

@@ -23,7 +23,7 @@ pub(crate) struct IsrQueue {
 }
 
 impl IsrQueue {
-    /// Queues a leader's proposal. It replaces an older one for the same partition.
+    /// Queues a leader's ISR proposal, replacing any queued proposal for the same partition.
     pub fn push(&self, partition: Arc<Partition>, proposal: IsrProposal) {
         let at = partition.at;
         self.waiting.lock().insert(at, (partition, proposal));
@@ -52,7 +52,7 @@ impl IsrBatch {
         self.0.iter().map(|(partition, proposal)| change(partition.at, proposal)).collect()
     }
 
-    /// Reports the controller's response to the leaders.
+    /// Passes the controller's response to each partition that has a proposal in this batch.
     pub fn on_response(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         match response {
             Ok(results) => deliver(self.0, &results),

@@ -24,7 +24,7 @@ thread_local! {
 }
 
 impl Partition {
-    /// Makes this replica the leader, or updates the leader's metadata. Returns false if the caller
+    /// Makes this replica the leader, or applies `view` if it already leads in that epoch. Returns false if the caller
     /// has to retry because disk space or file descriptors ran out.
     pub fn lead(self: &Arc<Self>, view: LeadershipView) -> bool {
         let mut state = self.state.lock();
@@ -41,8 +41,8 @@ impl Partition {
         state.leader_epoch = view.leader_epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() >= view.leader_epoch {
-            // The log already has this epoch or a later one, and other replicas may have more of its records, so the
-            // epoch cannot be reused.
+            // This leader epoch cannot be used, because the log already has it or a later one. Other replicas may have
+            // records of the epoch that this log lacks.
             self.request_higher_epoch(&mut state);
         } else if let Err(error) = self.continue_remote_log(&mut state, view.recovering) {
             self.directory().log_failed(&self.core, &error);
@@ -108,9 +108,8 @@ impl Partition {
         }
     }
 
-    /// Handles a follower's subscription. The leader checks the epochs, but does not require
-    /// contact with a controller. Otherwise followers could not reconnect during a controller
-    /// outage.
+    /// Handles a follower's subscription. The leader checks the epochs, but does not require contact with a controller,
+    /// so that followers can reconnect during a controller outage.
     pub fn subscribe(
         self: &Arc<Self>,
         send_stream: &Arc<SendStream>,
@@ -169,8 +168,8 @@ impl Partition {
         }
     }
 
-    /// Runs the replica's timers: expires a move's flush hold, repeats a pending leader epoch request, ticks the
-    /// leader's state machine, and schedules a flush if one is due.
+    /// Runs the replica's timers: ends an expired `hold_flushes`, repeats a pending request for a higher leader epoch,
+    /// ticks the leader's state machine, and schedules a flush if one is due.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
@@ -244,8 +243,8 @@ impl Partition {
                     leader.subscribers.iter().for_each(|(_, send_stream)| send_stream.check_waiting());
                 }
                 LeaderEffect::AlterPartition(proposal) => {
-                    // Acks depend on the proposed replicas from now on, so they are no longer
-                    // throttled.
+                    // Lift the replication throttle for the proposed ISR members, because the high watermark now waits
+                    // for them.
                     for send_stream in leader.send_streams_of(&proposal) {
                         send_stream.check_throttled();
                     }
@@ -298,8 +297,8 @@ impl ReplicaState {
     }
 }
 
-/// The producer states for a follower that has to start at the log start offset. Without them it would not
-/// recognize a retried batch whose first copy was committed and deleted.
+/// Returns the producer states for a follower that has to reset its log to `log_start_offset`; empty unless `error` is
+/// `OffsetOutOfRange`. The follower needs them to detect a producer's retry of a batch that was already deleted.
 pub(super) fn producers_for(log: &Log, error: ErrorCode, log_start_offset: Offset) -> Bytes {
     if error == ErrorCode::OffsetOutOfRange { log.producers_below(log_start_offset) } else { Bytes::new() }
 }

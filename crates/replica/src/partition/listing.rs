@@ -18,14 +18,14 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// The maximum attempts at a timestamp lookup without the replica's lock. A concurrent truncation
-/// invalidates an attempt. After this many, the lookup runs under the lock.
+/// How many times a timestamp lookup is tried without the replica's lock before it runs under the lock. An attempt has
+/// to be repeated if the log is truncated concurrently.
 const MAX_LOOKUPS: usize = 3;
 
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
-/// Runs a search that decompresses batches, and converts a panic to an error. That is safe because
-/// the search changes nothing.
+/// Runs `find`, which may decompress batches, and converts a panic to an error. Catching the panic is safe because
+/// `find` only reads.
 fn search<T>(find: impl FnOnce() -> T) -> Result<T, FetchError> {
     contain("a search for a timestamp", find).map_err(|_| FetchError::Panicked)
 }
@@ -36,9 +36,9 @@ impl Partition {
         timestamp >= 0 || timestamp == MAX_TIMESTAMP
     }
 
-    /// Returns a receiver that completes when all records acknowledged with acks=1 are committed,
-    /// so that a consumer that then reads to the end sees them. Returns `None` if they are already
-    /// committed, or if this broker cannot tell whether they will be.
+    /// Returns a receiver that completes when all records acknowledged with acks=1 are committed. A consumer that reads
+    /// to the log end afterwards sees those records. Returns `None` if they are already committed, or if this broker
+    /// cannot tell whether they will be.
     pub fn wait_for_acked(self: &Arc<Self>) -> Option<oneshot::Receiver<CommitOutcome>> {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return None };
@@ -69,7 +69,7 @@ impl Partition {
         };
         let (state, found) = found?;
         let leader = self.check_offset_query(&state, query)?;
-        // A new leader may not know yet how far its predecessor had committed (KIP-207).
+        // A new leader's high watermark may still be behind the previous leader's (KIP-207).
         let knows_end = leader.is_none_or(|leader| leader.machine.high_watermark_is_current());
         let readable = match reader {
             OffsetReader::Consumer(Isolation::ReadUncommitted) => state.high_watermark,
@@ -119,7 +119,8 @@ impl Partition {
         }
     }
 
-    /// Finds the first record with the largest timestamp. Returns it with the locked state.
+    /// Finds the first record with the largest timestamp. Returns the lock guard of the replica's state, and the record
+    /// if there is one.
     fn look_up_largest(
         &self,
         query: OffsetQuery,
@@ -181,8 +182,8 @@ impl Partition {
         }
     }
 
-    /// Finds the batches to read. If their index is only on the disk, it is read without the
-    /// replica's lock.
+    /// Finds the batches that a lookup of `timestamp` has to search. An index that is not in memory is loaded without
+    /// the replica's lock.
     fn begin_lookup(&self, timestamp: i64, query: OffsetQuery) -> Result<LookupStart, FetchError> {
         for _ in 0..=MAX_COLD_READS {
             let state = self.state.lock();
@@ -205,8 +206,8 @@ impl Partition {
         self.state.lock().log.log_start_offset()
     }
 
-    /// Serves ListOffsets of version 0: the start offsets of segments that were last written at `timestamp`
-    /// or earlier, and the end of the committed records.
+    /// Serves ListOffsets version 0. Returns, in descending order, the base offsets of the segments last modified at or
+    /// before `timestamp`. The log end counts as a segment modified now. Offsets are capped at the high watermark.
     pub fn list_segment_offsets(&self, timestamp: i64, max_offsets: usize) -> Result<Vec<Offset>, FetchError> {
         let state = self.state.lock();
         self.serving_leader(&state, None)?;
@@ -236,7 +237,7 @@ impl Partition {
             }
         }
         let mut offsets: Vec<Offset> = known.into_iter().rev().take(max_offsets).collect();
-        // Consumers do not see records that are not committed.
+        // Cap the offsets at the high watermark, because consumers must not see uncommitted records.
         if offsets.iter().any(|offset| *offset > high_watermark) {
             offsets.retain(|offset| *offset < high_watermark);
             offsets.insert(0, high_watermark);

@@ -10,8 +10,7 @@ pub(crate) struct RecordsAhead {
     pub records: Offset,
     /// The offset of the first unread record that is still in the local log.
     pub first: Offset,
-    /// The time of the record at `first`, as in [`raftsman_log::Log::recent_time_of`], if it is among the
-    /// recent records.
+    /// The timestamp of the record at `first`, if [`raftsman_log::Log::recent_time_of`] knows it.
     pub time_ms: Option<i64>,
 }
 
@@ -58,7 +57,7 @@ impl Partition {
 
     /// Like [`time_of`](Self::time_of), but may wait for the disk.
     pub fn time_from_disk(&self, offset: Offset, mut cold: ColdRead) -> Option<i64> {
-        // Loads without the replica's lock, so that appends are not delayed.
+        // Load the data without the replica's lock, so that appends are not delayed.
         for _ in 0..MAX_COLD_READS {
             if !cold.load() {
                 break;
@@ -72,8 +71,8 @@ impl Partition {
         found.unwrap_or_else(|error| self.log_time_error(offset, &error))
     }
 
-    /// Logs a failed timestamp read and returns `None`. The failure is handled when a consumer's
-    /// fetch hits the same error.
+    /// Logs a failed timestamp read and returns `None`. Handling the error is left to the next consumer fetch that hits
+    /// it.
     fn log_time_error(&self, offset: Offset, error: &ReadError) -> Option<i64> {
         tracing::debug!(partition = %self.name(), offset, "cannot read a record's timestamp for metrics: {error}");
         None

@@ -1,5 +1,5 @@
-//! The leader of a mirror topic. Every write checks the mirror state under the replica's lock, so
-//! records of the source and of local clients never interleave.
+//! Writes to the leader replica of a mirror topic. Every write checks the mirror state under the replica's lock, so
+//! records from the source cluster and from local clients never interleave.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ impl Partition {
         let settings = self.settings.read();
         let Some(mirror) = &settings.mirror else { return Ok(None) };
         match state.log.transaction_start(marker.producer_id) {
-            // Nothing has been copied yet, so the transaction is a local one.
+            // No records have been mirrored yet, so the open transaction is a local one and needs its marker.
             Some(_) if mirror.state == LinkState::Adopting => Ok(None),
             Some(_) => self.check_not_mirrored(&settings).map(|()| None),
             None => Ok(Some(Appended {
@@ -115,7 +115,7 @@ impl Partition {
                 count += 1;
                 size += next.size_in_bytes();
             }
-            // Followers could not receive a batch of this size.
+            // Reject a batch that is too large to be replicated to the followers.
             if size > self.core.config.max_batch_bytes {
                 let message = format!("a batch of {size} bytes exceeds socket.request.max.bytes: raise that setting");
                 return Err(AppendError::Invalid { code: ErrorCode::MessageTooLarge, message, records: Vec::new() });
@@ -162,8 +162,8 @@ impl Partition {
         self.move_log_end(&mut state, based_on.leader_epoch, &|log| truncate_committed(log, to))
     }
 
-    /// Applies `change` to the log, resigns and requests a new leader epoch. In that epoch the followers
-    /// detect the divergence, and move their log ends to the same offset.
+    /// Applies `change` to the log, resigns the leadership and requests a new leader epoch. In the new epoch, the
+    /// followers detect the divergence and move their log ends to the leader's.
     fn move_log_end(
         self: &Arc<Self>,
         state: &mut ReplicaState,
@@ -183,9 +183,8 @@ impl Partition {
         moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
     }
 
-    /// Truncates a follower's log. If a mirror topic's rewind removes committed records, this may empty the log (see
-    /// `truncate_committed`). Each replica decides for itself whether to empty its log, because replicas compact
-    /// independently.
+    /// Truncates a follower's log. Removing committed records of a mirror topic may empty the whole log: see
+    /// `truncate_committed`. Each replica makes that decision separately, because replicas compact independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
@@ -215,8 +214,8 @@ impl Partition {
     }
 }
 
-/// Truncates committed records. If compaction may have removed older records that the truncated
-/// ones superseded, the whole log is emptied instead, so that it is copied again.
+/// Truncates the log to `to`, removing committed records. Compaction may have dropped older values of the removed
+/// records' keys. In that case the whole log is emptied instead, so that it is copied again.
 fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
     // Treat every closed segment of a compacted topic as compacted, because `compacted_upto` does
     // not reflect an interrupted compaction.

@@ -1,9 +1,9 @@
 //! One replica: its log, its role and the requests that wait for it, behind one lock.
 //!
-//! The lock is held for one step. Appends and reads of recent records happen on the calling thread;
-//! flushes happen elsewhere, without the lock. Lock order: the partition first, then streams and
-//! queues, then the partition's settings. Never lock two partitions at the same time, except for a
-//! replica and then its copy in another log directory.
+//! The lock is held for one operation at a time. Appends and reads of recent records run on the calling thread. Flushes
+//! run on other threads, without the lock. Lock order: the partition first, then streams and queues, then the
+//! partition's settings. Never lock two partitions at the same time, except for a replica followed by its future
+//! replica in another log directory.
 
 mod appender;
 mod appending;
@@ -95,18 +95,18 @@ struct ReplicaState {
     readers: ReadWaiters,
     /// DeleteRecords requests that wait for the low watermark to reach their offset.
     deletions: CommitWaiters,
-    /// The log start that would be restored after a crash.
+    /// The log start offset that recovery would restore after a crash.
     durable_log_start: Offset,
     /// The log start offset in the checkpoint file. Crash recovery may ignore it: see
     /// `accepts_checkpointed_start`.
     checkpointed_start: Offset,
     availability: Availability,
-    /// How many times the log was truncated or restarted.
+    /// How many times the log was truncated, or emptied and reset to a new offset.
     cuts: u64,
-    /// How many times compacted segments, or a moved copy, replaced the log's segments.
+    /// How many times segments were replaced by compaction, a repair or a move to another log directory.
     swaps: u64,
     compaction_guard: CompactionGuard,
-    /// The offset after the last record that was acknowledged to a producer as written. It may not be committed yet.
+    /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
     acked_end: Offset,
     /// A metadata update that switches this leader's durability to `Written`, postponed until the records that are
     /// buffered in memory have been written to the log files.
@@ -114,8 +114,8 @@ struct ReplicaState {
     /// The pending request for a higher leader epoch. Set while the metadata's epoch is too low for this log.
     epoch_request: Option<Box<IsrProposal>>,
     batches: KnownBatches,
-    /// Set while this replica is copied to another log directory. Compaction waits then: it could remove the
-    /// tombstone for a record that the copy already has.
+    /// Set while this replica is copied to another log directory. Compaction is paused during the copy, because it
+    /// could remove the tombstone for a record that was already copied.
     is_copied: bool,
     /// Whether this corrupt follower has stopped replicating, so that it can leave the ISR and be replaced.
     is_withdrawn: bool,
@@ -141,7 +141,7 @@ struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
     /// Whether this log ended within the leader's compacted range when the leader last rejected a subscription. If
-    /// so, discarding the whole log is expected and is not treated as data loss.
+    /// true, discarding this whole log is expected and is not treated as data loss.
     is_behind_compaction: bool,
 }
 
@@ -156,8 +156,8 @@ impl Partition {
         settings: Arc<TopicSettings>,
     ) -> Arc<Partition> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
-        // The log start was just read from the disk. But the log's `recovery-point-cap` file may override the
-        // checkpoint file at the next startup.
+        // The log start offset was just read from disk, so it is durable, unless the log's `recovery-point-cap` file
+        // would override the checkpointed offset at the next startup.
         let durable_log_start =
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);
@@ -362,8 +362,9 @@ impl Partition {
         }
     }
 
-    /// Writes a leader's buffered records if `view` has the durability `Written`, and returns the view to apply. If the
-    /// write fails, the returned view keeps `Flushed`, because a leader acks everything in its log.
+    /// Returns the view that the leader can apply now. Before switching to the durability `Written`, writes the
+    /// buffered records, because in that mode a leader treats its whole log as written. If the write fails, the
+    /// returned view keeps `Flushed`, and `view` is saved in `pending_view`.
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));
@@ -371,7 +372,7 @@ impl Partition {
         LeadershipView { durability, ..view }
     }
 
-    /// Writes the records that wait in memory for a flush. Returns whether all are written.
+    /// Writes the records that are buffered in memory to the log files. Returns whether the write succeeded.
     fn write_out(self: &Arc<Self>, state: &mut ReplicaState) -> bool {
         let write = self.directory().disk.begin_write(self.core.now());
         let written = state.log.write_out();
@@ -409,7 +410,7 @@ impl ReplicaState {
         self.log.written_offset() < self.log.log_end_offset()
     }
 
-    /// What this replica's acks guarantee.
+    /// Whether this replica acks records once they are written, or only once they are flushed.
     fn durability(&self) -> Durability {
         match &self.role {
             Role::Idle => Durability::Flushed,

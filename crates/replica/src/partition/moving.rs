@@ -44,9 +44,9 @@ pub(crate) enum CopyRead {
         /// Whether the log has more records.
         more: bool,
     },
-    /// The records have to be read from the disk first.
+    /// The records are not in memory. Load them with the `ColdRead`, then read again.
     Cold(ColdRead),
-    /// The replica's log has changed, so the copy has to be compared with it again.
+    /// The replica's log was truncated or compacted, or no longer has the offset. Check the copy for divergence again.
     Changed,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct CopyComparison {
     pub logs: LogComparison,
     pub version: LogVersion,
     pub log_start_offset: Offset,
-    /// The producer states for a copy that has to start at the log start offset.
+    /// The producer states that the copy needs if it has to be reset to `log_start_offset`.
     pub producers: Bytes,
 }
 
@@ -183,9 +183,9 @@ impl Partition {
         }
     }
 
-    /// Replaces the log with its copy, and returns the path of the old log. Returns `None` unless
-    /// the copy has all records, has flushed up to the replica's reported flushed offset, and has a
-    /// durable log start offset.
+    /// Replaces the log with its copy, and returns the path of the old log. Returns `None` if the copy is not ready.
+    /// The copy must have all records, and its flushed offset and durable log start offset must be at least those of
+    /// this replica.
     pub fn take_over(
         self: &Arc<Self>,
         copy: &Arc<Partition>,
@@ -214,8 +214,9 @@ impl Partition {
         let path = target.files.partition_path(&self.topic, self.at.partition);
         target.files.check_case(&path)?;
         next.log.take_over(&state.log, path)?;
-        // Until the copy's rename is durable, a crash restores the old log, which may need its
-        // journal entries. The journal keeps those entries only while the replica's lock is held.
+        // Flush the copy, including its rename, before the replica's lock is released. Until the rename is durable, a
+        // crash restores the old log, which may need its journal entries. Only the lock keeps the journal from dropping
+        // those entries.
         if next.log.flushed_offset() < position.flushed
             && let Err(error) = next.log.flush(self.core.wall_time())
         {
@@ -294,7 +295,8 @@ impl Partition {
         Ok(false)
     }
 
-    /// Empties the copy, because it may have records that compaction has removed from the replica.
+    /// Empties the copy and resets it to offset `at`. Needed after a compaction of the source replica, because the copy
+    /// may still have records that the compaction removed.
     pub fn restart(self: &Arc<Self>, at: Offset, producers: &Bytes) -> Result<(), CopyError> {
         let mut state = self.state.lock();
         state.check_copy()?;
@@ -304,7 +306,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Fails unless the disk has as much free space as a client's write needs.
+    /// Checks that the disk has space for `bytes`, with the same free space requirement as for client writes.
     pub fn check_space(&self, bytes: usize) -> Result<(), CopyError> {
         let directory = self.directory();
         if directory.has_space(bytes, true) { Ok(()) } else { Err(CopyError::Full(directory.path.clone())) }
@@ -387,7 +389,7 @@ impl ReplicaState {
 }
 
 impl LogVersion {
-    /// Whether compacted segments have replaced others since `earlier`.
+    /// Whether segments were replaced since `earlier`, for example by compaction.
     pub fn was_compacted_since(self, earlier: LogVersion) -> bool {
         self.swaps != earlier.swaps
     }

@@ -35,8 +35,8 @@ impl Fetched {
     }
 }
 
-/// Reads batches and the aborted transactions in them, or returns what has to be read from the disk
-/// first.
+/// Reads batches and their aborted transactions without blocking on the disk. If data is not in memory, returns the
+/// [`ColdRead`] that loads it.
 fn read_without_waiting(
     log: &Log,
     read: FetchRead,
@@ -170,14 +170,15 @@ impl Partition {
         Ok((fetched, source))
     }
 
-    /// Like [`check_fetch`](Self::check_fetch), on a follower that is nearer to the consumer than
-    /// the leader (KIP-392). After any error the consumer goes back to the leader.
+    /// Like [`check_fetch`](Self::check_fetch), for a consumer that fetches from a follower (KIP-392). After any error
+    /// the consumer goes back to the leader.
     fn check_follower_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         if !matches!(state.role, Role::Follower(_)) || !self.core.contact.is_live(self.core.now()) {
             return Err(FetchError::NotLeaderOrFollower);
         }
         let (start, end) = (state.start(), state.log.log_end_offset());
-        // Only the leader reads object storage, and knows for certain what is there.
+        // Send the consumer to the leader for offsets below the local log. Only the leader reads object storage and has
+        // an up-to-date view of its contents.
         if state.log.config().is_tiered && read.fetch_offset < state.log.log_start_offset() {
             return Err(FetchError::NotLeaderOrFollower);
         }
@@ -222,8 +223,8 @@ impl Partition {
         }
     }
 
-    /// The largest epoch in this log that is not later than the given one, and its end offset
-    /// (KIP-279).
+    /// Serves OffsetForLeaderEpoch (KIP-279): returns the largest epoch in this log that is at most `epoch`, and that
+    /// epoch's end offset.
     pub fn offset_for_leader_epoch(
         &self,
         current_leader_epoch: Option<LeaderEpoch>,
@@ -242,7 +243,8 @@ impl Partition {
         self.state.lock().readers.remove(number, changed);
     }
 
-    /// Whether the replica is online and the client's leader epoch is current.
+    /// Fails if the replica is offline or deleted, or if the client's leader epoch `current` differs from the
+    /// replica's.
     pub(super) fn check_epoch(&self, state: &ReplicaState, current: Option<LeaderEpoch>) -> Result<(), FetchError> {
         match current {
             _ if matches!(state.availability, Availability::Offline | Availability::Deleted) => {
@@ -254,7 +256,8 @@ impl Partition {
         }
     }
 
-    /// Checks the epochs first, then whether this broker leads and may serve clients.
+    /// Returns the leader role if the client's leader epoch is current and this replica may serve clients. An epoch
+    /// error takes precedence over `NotLeaderOrFollower`.
     pub(super) fn serving_leader<'a>(
         &self,
         state: &'a ReplicaState,

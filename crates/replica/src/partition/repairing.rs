@@ -18,7 +18,7 @@ impl Partition {
         }
     }
 
-    /// Reports a segment whose read has failed, and returns the reader's error.
+    /// Reports a segment as corrupt after a failed read, and returns the error for the client.
     pub(super) fn on_corrupt_read(&self, base_offset: Offset, error: &ReadError) -> FetchError {
         self.report_corruption(base_offset, &error.to_string());
         match self.core.findings.is_unrecoverable((self.at, base_offset)) {
@@ -81,7 +81,8 @@ impl Partition {
         read.map_err(|error| self.on_read_error(&error))
     }
 
-    /// Whether the log has committed the record with this offset and leader epoch, or deleted it.
+    /// Whether the record at `offset` is committed and has leader epoch `epoch`. Also true for an offset below the log
+    /// start offset, whose epoch is not checked.
     pub fn has_committed(&self, offset: Offset, epoch: LeaderEpoch) -> bool {
         let state = self.state.lock();
         offset < state.high_watermark
@@ -118,7 +119,8 @@ impl Partition {
         Ok(())
     }
 
-    /// Truncates a follower's log, and quarantines the committed records among those that it removes.
+    /// Truncates a follower's log to `to`. If that removes committed records, first copies the removed records to the
+    /// quarantine directory.
     pub(super) fn truncate_to_leader(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         if to < state.high_watermark {
             self.quarantine_tail(state, to)?;

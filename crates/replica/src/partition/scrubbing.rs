@@ -17,9 +17,9 @@ pub struct LogExtent {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
     pub log_end_offset: Offset,
-    /// The end of the last complete compaction.
+    /// The offset up to which the last complete compaction has compacted the log.
     pub compacted_offset: Offset,
-    /// Whether the topic is compacted, or this log once was.
+    /// Whether the topic has compaction enabled, or this log was compacted in the past.
     pub is_compacted: bool,
     pub is_tiered: bool,
     pub size_bytes: u64,
@@ -37,7 +37,7 @@ pub(crate) enum ScrubError {
         cause: String,
         next: Option<Offset>,
     },
-    /// A file could not be read or rebuilt. This is recorded in `Scrubber::failures`.
+    /// A file could not be read or rebuilt. The failure is recorded in `Scrubber::failures`.
     Failed {
         cause: String,
         next: Option<Offset>,
@@ -70,7 +70,7 @@ impl Partition {
         })
     }
 
-    /// Reads the segment that contains `offset`, without the replica's lock.
+    /// Verifies the segment that contains `offset`, and calls `visit` for each batch. Reads without the replica's lock.
     pub fn scrub_segment(
         self: &Arc<Self>,
         offset: Offset,
@@ -166,8 +166,8 @@ impl Partition {
         Ok(files)
     }
 
-    /// Records an I/O error of the scrub. The directory stays online, because a bad sector that no client
-    /// reads would otherwise fail the broker after every restart.
+    /// Records an I/O error of the scrub, but leaves the log directory online. Otherwise a bad sector that no client
+    /// reads would fail the broker after every restart.
     fn on_scrub_error(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {
             return ScrubError::Retry(error.to_string());

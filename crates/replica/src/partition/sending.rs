@@ -131,8 +131,8 @@ impl Partition {
             // Acks depend on this follower, so it is not throttled.
             return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
         }
-        // Catch-up traffic must not be delayed if too few replicas are in sync, because produce
-        // requests are then rejected.
+        // This follower is catching up. Its traffic may be delayed only while enough replicas are in sync. With too
+        // few, produce requests are rejected until the follower has joined the ISR.
         let can_wait = leader.machine.check_append().is_ok();
         if can_wait && !read.may_catch_up {
             return Err(SendDelay::WindowFull);
@@ -152,7 +152,8 @@ impl Partition {
 }
 
 /// Drops the batches that end 2³¹ or more offsets after `from`, except for the first batch. A follower appends each
-/// read to one segment, which cannot span more offsets. In a compacted log, even a small read can exceed that.
+/// read to one segment, and a segment spans fewer than 2³¹ offsets. In a compacted log, even a read of a few bytes can
+/// span more.
 fn limit_offset_range(read: &mut ReadData, from: Offset) {
     let limit = from.saturating_add(i32::MAX.into());
     if read.next_offset > limit {

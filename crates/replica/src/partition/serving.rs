@@ -13,9 +13,9 @@ use crate::{AppendError, FetchError};
 pub(crate) enum Certainty {
     /// No other broker leads.
     Sure,
-    /// No controller responds, but every follower that could become leader has confirmed within the
-    /// session timeout that it still follows. Another broker may have been elected since, so
-    /// clients get no fatal errors.
+    /// No controller responds, but every follower that could become leader has confirmed within the session timeout
+    /// that it still follows this leader. Another broker may have been elected after those confirmations, so clients
+    /// get only retriable errors.
     Followed,
     /// Another broker may have been the leader for some time.
     Lost,
@@ -63,8 +63,8 @@ impl Partition {
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
-    /// Whether this leader, which has no contact with the controllers, still needs its followers to confirm that it
-    /// was the leader at `since`. False if the replica can serve or reject requests immediately.
+    /// Whether requests have to wait for the followers to confirm that this replica was still the leader at `since`.
+    /// That is needed only while no controller responds. False if the replica can serve or reject requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };
@@ -84,8 +84,8 @@ impl Partition {
         }
     }
 
-    /// Ends this partition's subscriptions on a follower's older streams when the follower subscribes on a new one.
-    /// This broker may not have noticed yet that the older streams broke.
+    /// Ends this partition's subscriptions on a follower's older streams, once the follower subscribes on a new stream.
+    /// The older streams are broken, but this broker may not have noticed that yet.
     pub(super) fn lose_earlier_streams(self: &Arc<Self>, state: &mut ReplicaState, newer: SubscriptionKey) {
         let Role::Leader(leader) = &state.role else { return };
         let is_earlier =

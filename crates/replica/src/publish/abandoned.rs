@@ -1,5 +1,5 @@
-//! Deletes the objects of permanently deleted topics. Only a key prefix that the metadata marks as
-//! abandoned is touched: an unknown topic id is never a reason to delete.
+//! Deletes the objects of permanently deleted topics. Only the key prefixes in `MetadataImage::abandoned_prefixes` are
+//! deleted. Objects are never deleted merely because their topic id is unknown.
 
 use raftsman_tiering::{Bucket, BucketError, ObjectPrefix};
 use raftsman_types::TopicId;
@@ -12,9 +12,9 @@ const MAX_PREFIXES_PER_CALL: usize = 100;
 const MAX_OBJECTS_PER_DELETE: usize = 1000;
 
 impl ReplicaManager {
-    /// Deletes the objects of permanently deleted topics once their delay has expired and no backup
-    /// needs them. Only the live broker with the lowest id does this. Returns the topics that have
-    /// no objects left. A failure is logged and ends the call.
+    /// Deletes the objects of permanently deleted topics once `RemoteConfig::delete_delay` has passed and no backup
+    /// needs the objects. Runs only on the live broker with the lowest id. Returns the topics that have no objects
+    /// left. Logs the first failure and stops there.
     pub async fn empty_abandoned_prefixes(&self) -> Vec<TopicId> {
         let core = &self.inner.core;
         let Some(image) = core.deletion_permit() else { return Vec::new() };

@@ -45,7 +45,7 @@ impl ReplicaManager {
         if !self.free_path(&directory, &path, at) {
             return None;
         }
-        // An earlier replica of the partition may have left entries in the journal.
+        // Discard the journal entries of any earlier replica of this partition, so that they are never replayed.
         let opened = match directory.files.journal().forget(at, Offset::MAX) {
             Ok(()) => {
                 let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
@@ -93,9 +93,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Quarantines a corrupt replica, or renames one that cannot be converted, so that it can be copied again. Does
-    /// nothing unless another broker leads and this broker is in neither the ISR nor the ELR, so that the metadata no
-    /// longer depends on the replica. Returns whether the replica's path is free.
+    /// Removes a replica that could not be opened, so that it can be copied from the leader again. A corrupt replica is
+    /// quarantined. An intact one whose files cannot be converted is renamed. Does nothing unless another broker leads
+    /// and this broker is in neither the ISR nor the ELR. Returns whether the replica's path is free.
     fn discard_corrupt(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage) -> bool {
         let me = self.inner.core.me();
         let mut corrupt = self.inner.corrupt.lock();
@@ -161,8 +161,8 @@ impl ReplicaManager {
         self.inner.absent.incomplete.get(name).and_then(|_| self.inner.directories.iter().find(holds)).cloned()
     }
 
-    /// Returns the directory that an administrator has chosen or the metadata names, otherwise the
-    /// online one with the fewest replicas.
+    /// Chooses the log directory for a new replica. Prefers the directory that an administrator has chosen, then the
+    /// one recorded in the metadata, then the online directory with the fewest replicas.
     fn choose_directory(&self, state: &PartitionImage, replica: &TopicPartition) -> Option<Arc<Directory>> {
         let me = self.inner.core.me();
         let named = [self.inner.moves.chosen(replica), recorded_directory(state, me)];
@@ -176,7 +176,7 @@ impl ReplicaManager {
         // Use a cordoned directory only if all are cordoned. The controller assigns no new replicas to such a broker.
         let any_is_open = online().any(|d| !d.is_cordoned());
         let online = || online().filter(|d| !any_is_open || !d.is_cordoned());
-        // Uses a full directory only if all are full.
+        // Use a full directory only if all directories are full.
         let any_has_space = online().any(|d| !d.is_full());
         let online = || online().filter(|d| !any_has_space || !d.is_full());
         online().min_by_key(|d| d.replicas.load(Ordering::Relaxed)).cloned()

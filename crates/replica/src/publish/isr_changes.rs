@@ -9,13 +9,13 @@ use crate::ReplicaManager;
 use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
-    /// Counts and logs ISR changes. Call it before the leaders apply the delta, while they still know why a
-    /// follower left.
+    /// Counts and logs ISR changes. Call it before `delta` is applied to the leader replicas, because only until then
+    /// do they know why a follower left the ISR.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let core = &self.inner.core;
         let me = self.inner.core.me();
-        // The controller may remove a broker from many ISRs over several metadata entries, and change its state only in
-        // the last one. So the cause can arrive after the ISR changes that it explains.
+        // The controller may remove a broker from many ISRs over several metadata entries, and change the broker's
+        // state only in the last entry. So add the cause to the earlier `LeftIsr` incidents that are not logged yet.
         for broker in delta.brokers.iter().copied().filter(|broker| earlier.is_active(*broker)) {
             if let Some(cause) = cause_in_metadata(broker, earlier, image) {
                 core.incidents.explain_leaving(broker, cause);
@@ -29,7 +29,7 @@ impl ReplicaManager {
             core.metrics.isr_shrinks.add(u64::from(left().next().is_some()));
             core.metrics.isr_expands.add(u64::from(joined().next().is_some()));
             let name = || format!("{}-{}", change.topic, change.at.partition);
-            // A replica that was moved to another broker is not reported.
+            // Do not report a broker that left the ISR because its replica was reassigned.
             for broker in left().filter(|id| after.has_replica(*id)) {
                 let cause = cause_in_metadata(broker, earlier, image);
                 let cause = cause.unwrap_or_else(|| self.cause_at_leader(change.at, broker));

@@ -1,8 +1,8 @@
 //! Keeps the replicas of deleted topics, and opens them again when a topic is undeleted.
 //!
-//! The metadata names the brokers that hold all records of a deleted partition. If such a broker has lost the files, it
-//! reports the loss to the controller. If the topic is undeleted before that report, the broker does not create an
-//! empty replica while the metadata still relies on the lost one.
+//! For each deleted partition, the metadata lists the brokers that hold all its records. If such a broker has lost the
+//! files, it reports the loss to the controller. If the topic is undeleted before the report arrives, the broker waits
+//! with creating an empty replica until the metadata no longer lists it as a holder.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,8 @@ use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// Returns the replicas of deleted or undeleted topics that the metadata expects on this broker, but whose files
-    /// are missing. The caller reports them to the controller, so that it stops relying on them.
+    /// are missing. The caller reports these replicas to the controller, which then stops counting this broker as a
+    /// holder of their records.
     pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
         let mut lost = self.inner.absent.files_lost.lock();
         lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
@@ -45,8 +46,8 @@ impl ReplicaManager {
         self.inner.directories.iter().any(|directory| directory.kept.has(at))
     }
 
-    /// Closes the replicas, and returns them with guards that stop journal space from being released. Hold the guards
-    /// until the replicas are flushed, because the journal may have the only copy of their last records.
+    /// Closes the replicas, and returns them with guards that keep the journals from discarding entries. Hold the
+    /// guards until the replicas are flushed, because a journal may have the only copy of a replica's last records.
     pub(crate) fn end_and_pin_journals(
         &self,
         replicas: impl Iterator<Item = TopicIdPartition>,
@@ -67,7 +68,7 @@ impl ReplicaManager {
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
         });
-        // Replicas in a failed log directory keep their names until the next startup.
+        // Skip failed log directories. Their replicas are renamed at the next startup.
         for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
             let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
             let mut whole = Vec::new();
@@ -142,7 +143,7 @@ impl ReplicaManager {
             return None;
         }
         let kept = directory.kept.take(at)?;
-        // An operator may have removed the directory.
+        // An operator may have removed the kept replica's directory.
         exists(&files.kept_path(&kept)).then_some((name, kept))
     }
 
@@ -182,8 +183,8 @@ impl ReplicaManager {
         directory.set_strays_aside(core, &[path]);
     }
 
-    /// Reconciles the kept replicas of one topic, or of all topics, with the image. Deletes those that can no
-    /// longer be undeleted, and records as lost those that the metadata expects but that are missing.
+    /// Reconciles the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes the replicas
+    /// that can no longer be undeleted. Adds those that the metadata expects, but that are missing, to `files_lost`.
     pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {

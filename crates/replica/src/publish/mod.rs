@@ -1,8 +1,8 @@
 //! Applies changes of the metadata to the replicas on this broker. The cost of a change depends
 //! only on the partitions that it touches.
 //!
-//! This file gives replicas their roles. `creating`, `removing`, `keeping` and `reconfiguring` do
-//! the rest, and `isr_changes` reports what happened.
+//! This file makes replicas lead or follow. `creating` and `removing` add and remove replicas, `keeping` keeps those of
+//! deleted topics, and `reconfiguring` applies settings. `isr_changes` counts and logs ISR changes.
 
 mod abandoned;
 mod creating;
@@ -59,7 +59,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Invalidates the image of this broker's previous registration, and makes all replicas stop leading and following.
+    /// Invalidates the metadata image that was applied under this broker's previous registration, and makes all
+    /// replicas stop leading and following.
     fn end_registration(&self) {
         if self.inner.core.invalidate_image() {
             self.inner.replicas().iter().for_each(|replica| replica.resign());
@@ -79,7 +80,8 @@ impl ReplicaManager {
         for broker in &delta.brokers {
             let (old, new) = (before.broker(*broker), image.broker(*broker));
             let durability = |registration: &Arc<BrokerRegistration>| registration.log_durability;
-            // Another broker's registration matters to followers only if its durability changes.
+            // A change of another broker's registration affects the partitions that this broker leads. It affects those
+            // that this broker follows only if the other broker's `log_durability` has changed.
             let concerns_all = *broker == me || old.map(durability) != new.map(durability);
             let is_led = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| state.leader == Some(me));
             affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
@@ -220,8 +222,8 @@ pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<Lead
     Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
 }
 
-/// Returns the partition's durability under the current settings. The partition's metadata can have a different value:
-/// it stores the weakest durability that ever applied, which is used after restarts.
+/// Returns the partition's durability under the current settings. `PartitionImage::durability` can differ: it is the
+/// weakest durability since the replicas registered, and the controller uses it after an unclean shutdown.
 fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
     match image.durability_of(&topic.name, &state.replicas) {
         Durability::Written => raftsman_replication::Durability::Written,

@@ -1,5 +1,5 @@
-//! Handles replicas that cannot be repaired in place: quarantines their files, so that they are copied from the
-//! leader again. After an unclean election, a corrupt replica is opened as it is.
+//! Handles replicas that cannot be repaired in place: quarantines their files, so that the records are copied from the
+//! leader again. A corrupt replica that wins an unclean election is opened despite its corruption.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ impl ReplicaManager {
     ) -> Option<Arc<Partition>> {
         let core = &self.inner.core;
         let is_elected = state.leader == Some(core.me()) && state.recovery_state == RecoveryState::Recovering;
-        // A simulation runs no repairs.
+        // Do not open the replica in a simulation, which has no threads and so would never repair it.
         if !is_elected || !self.inner.drivers.has_threads() {
             return None;
         }

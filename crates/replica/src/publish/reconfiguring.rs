@@ -51,7 +51,8 @@ impl ReplicaManager {
         let (old, new) = (stream_count(before, config), stream_count(image, config));
         if old != new {
             tracing::info!("num.replica.fetchers changes from {old} to {new}");
-            // All streams are replaced, because a leader rejects a subscription that moves to an older stream.
+            // Replace all streams instead of adding or removing some. A leader rejects a subscription that moves from a
+            // newer stream to an older one.
             self.inner.stop_streams();
             affected.extend(self.assigned(image));
         }

@@ -22,7 +22,7 @@ const NEWER_THAN_METADATA: &str = "they are assigned to other brokers, but the m
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
         let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
-        // A partition that the image still has was undeleted under another name.
+        // If the delta deletes a partition that the image still has, its topic was undeleted under another name.
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
         self.keep(deleted().map(|change| change.at).filter(may_return), image);
         self.delete(deleted().map(|change| change.at), "their topics were deleted");
@@ -56,8 +56,9 @@ impl ReplicaManager {
         self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
     }
 
-    /// Renames the reassigned replicas that were retained while the metadata was outdated. They are not deleted,
-    /// because each may be the only copy: an unclean election can choose an empty leader. Blocks on disk I/O.
+    /// Renames the replicas that `delete_moved` retained while the metadata was outdated. They are not deleted, because
+    /// an unclean election may have chosen an empty leader, which leaves such a replica as the only copy of the
+    /// records. Blocks on disk I/O.
     pub fn set_retained_aside(&self) {
         let publishing = self.inner.publishing.lock();
         let core = &self.inner.core;
@@ -151,7 +152,7 @@ impl ReplicaManager {
     }
 
     fn set_aside(&self, strays: Vec<TopicIdPartition>, reason: &'static str) -> bool {
-        // The strays are synced first, because their files are kept and the journal is not replayed into them.
+        // Sync the replicas' files before renaming them, because the journal is not replayed into renamed directories.
         strays.iter().filter_map(|at| self.partition(*at)).for_each(|stray| stray.sync_files());
         let core = &self.inner.core;
         let ended = self.end(strays.into_iter());

@@ -24,7 +24,7 @@ pub(super) struct Attempt<'a> {
     pub manager: &'a ReplicaManager,
     pub key: SegmentKey,
     pub repair: Option<SharedRepair>,
-    /// The offsets that an operator allows to be skipped if no copy of them is intact.
+    /// The offsets that the operator has allowed the repair to skip if no replica or object has them intact.
     pub may_skip: Option<Range<Offset>>,
 }
 
@@ -154,8 +154,9 @@ impl Attempt<'_> {
         for id in others {
             let mut peer = Peer::new(core, id);
             let mut wanted = target.repair.lock().missing();
-            // Even if no offsets are missing, request an empty range to learn whether the peer is intact. That decides
-            // whether to transfer the leadership or to copy the whole replica again.
+            // Even if no offsets are missing, request an empty range to learn whether the peer's replica is intact. A
+            // leader transfers its leadership only to an intact peer, and a follower copies the whole log only from an
+            // intact leader.
             let may_succeed = state.leader == Some(core.me()) && state.isr.contains(&id) && !sources.has_handed_over;
             let may_replace = state.leader == Some(id) && !target.repair.lock().restores_original();
             if wanted.is_empty() && (may_succeed || may_replace) {
@@ -272,11 +273,12 @@ impl Attempt<'_> {
             .map_err(|error| self.on_error(&target.partition, &error.into()))
     }
 
-    /// Handles an I/O error. The next attempt starts from the beginning. The directory goes offline if its
-    /// disk has failed.
+    /// Handles an I/O error: discards the repair's progress, so that the next attempt starts over. Takes the log
+    /// directory offline if the error indicates a disk failure.
     fn on_error(&mut self, partition: &Partition, error: &LogError) -> Obstacle {
         self.repair = None;
-        // Retention, compaction or a truncation may have changed the files meanwhile.
+        // A missing or corrupt file need not be a disk failure: retention, compaction or a truncation may have changed
+        // the files during the repair.
         let may_be_race = matches!(error, LogError::Storage(error) if error.source.kind() == ErrorKind::NotFound || error.is_corruption());
         let core = &self.manager.inner.core;
         let directory = partition.directory();
@@ -306,7 +308,8 @@ impl Attempt<'_> {
 fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
     let Some(mut repair) = partition.begin_repair(base_offset)? else { return Ok(None) };
     if repair.scan()? {
-        // If the segment has changed meanwhile, the scan may have read another file, or none.
+        // Discard the result if the segment was replaced or deleted during the scan, because the scan may have read the
+        // wrong file.
         let is_current = partition.with_open_log(|log| log.update_repair(&mut repair)) == Some(true);
         if is_current {
             return Ok(Some(repair));
@@ -314,7 +317,8 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
         let changed = std::io::Error::new(ErrorKind::NotFound, "the segment has changed");
         return Err(StorageError::new("examine", &partition.path(), changed).into());
     }
-    // The scan found no corruption, so the failed read may be due to a wrong index entry or a corrupt page in memory.
+    // The scan found no corruption. The read that reported this segment may have failed because of a wrong index entry
+    // or a corrupt page in memory, so rebuild the indexes.
     match partition.rebuild_segment_indexes(base_offset) {
         Some(Err(ReadError::Corrupt { .. })) => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) => Err(error.into()),

@@ -1,9 +1,9 @@
 //! Repairs corrupt segments, one at a time.
 //!
-//! A failed read, a compaction or the scrubber reports a segment to `corruption`. An [`attempt`] reads it again, and
-//! fetches the missing offsets from other replicas ([`peers`]) or from object storage. Only a complete and verified
-//! segment replaces the old one. [`quarantine`] deletes quarantined files when they expire. [`objects`] repairs tiered
-//! storage.
+//! A failed read, a compaction or the scrubber reports a corrupt segment to the `corruption` module. An [`attempt`]
+//! scans the segment, and fetches the missing offsets from other replicas ([`peers`]) or from object storage. The old
+//! segment is replaced only when the new one is complete and verified. [`quarantine`] deletes quarantined files when
+//! they expire. [`objects`] repairs tiered storage.
 
 mod attempt;
 mod objects;
@@ -31,7 +31,7 @@ const QUARANTINE_INTERVAL: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SkipOutcome {
     pub skipped: Vec<Range<Offset>>,
-    /// The reason why some corrupt records in the requested range remain, if any do.
+    /// Why corrupt records remain in the requested range; `None` if none remain.
     pub obstacle: Option<String>,
 }
 

@@ -129,7 +129,7 @@ impl ReplicaManager {
         replaced.map_err(|error| Obstacle::Waiting(error.to_string()))
     }
 
-    /// Asks one broker, which may be this one, for the missing offsets.
+    /// Asks broker `id` for the offsets that `repair` is missing. `id` may be this broker.
     async fn fill_object(&self, at: TopicIdPartition, repair: &mut ObjectRepair, id: BrokerId) -> Result<(), String> {
         let core = &self.inner.core;
         let mut peer = Peer::new(core, id);

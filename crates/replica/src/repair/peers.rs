@@ -1,4 +1,4 @@
-//! Both ends of the `ReadRange` method, with which a replica fetches batches from another one.
+//! The client and the server of the `ReadRange` RPC, which fetches batches from another replica for a repair.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -25,7 +25,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct RangeResponse {
     pub copy: Option<CopiedRange>,
-    /// Whether the replica is open, and no corruption of it is known.
+    /// Whether the responding broker's replica is open and has no known corruption.
     pub is_intact: bool,
 }
 

@@ -39,7 +39,8 @@ impl ReplicaManager {
         self.quarantined().map(describe).collect()
     }
 
-    /// Removes expired entries, and marks those that may be deleted when the disk is full. Blocks on the disks.
+    /// Deletes expired quarantine entries. Marks a quarantined replica as redundant once its replacement has committed
+    /// its last batch, so that it may be deleted early if the disk is full. Blocks on disk I/O.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {
@@ -67,8 +68,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether this broker is assigned the partition, but has no intact, in-sync replica yet. True without
-    /// current metadata.
+    /// Whether this broker is assigned the partition, but has no intact, in-sync replica yet. Also true if the broker
+    /// has no current metadata and so cannot tell.
     fn awaits_copy(&self, at: TopicIdPartition) -> bool {
         let core = &self.inner.core;
         let Some(image) = core.current_image() else { return true };

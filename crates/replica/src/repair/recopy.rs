@@ -51,8 +51,8 @@ impl ReplicaManager {
         Err(Obstacle::Waiting(format!("the replica has to be copied again, but {reason}")))
     }
 
-    /// Tells the controller that this replica is corrupt and another one is not. Returns when the
-    /// metadata has the resulting leader epoch.
+    /// Tells the controller that this replica is corrupt and that the replica on broker `intact` is not. Returns once
+    /// this broker's metadata has the resulting new leader epoch.
     async fn report_corrupt_replica(
         &self,
         partition: &Partition,

@@ -30,12 +30,12 @@ pub enum AppendOrigin {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
-    /// The offset of the first record. For a duplicate batch, that of its first copy.
+    /// The offset of the first record. For a duplicate batch, the offset at which the batch was originally appended.
     pub base_offset: Offset,
     /// The offset of the last record. Pass it to [`await_commit`](crate::ReplicaManager::await_commit).
     pub last_offset: Offset,
-    /// The records' new timestamp if the topic uses `LogAppendTime`, in milliseconds since 1970;
-    /// otherwise -1.
+    /// The timestamp that the broker assigned if the topic uses `LogAppendTime`, in milliseconds since 1970; otherwise
+    /// -1.
     pub log_append_time_ms: i64,
     pub log_start_offset: Offset,
     /// The epoch in which the records were appended.
@@ -47,7 +47,7 @@ pub struct Appended {
 /// Why records were not appended or not committed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
-    /// Another broker leads, none does, or this leader is not certain any more that it leads.
+    /// This broker is not the partition's leader, or can no longer be certain that it is.
     #[error("this broker does not lead the partition now: refresh the metadata and retry")]
     NotLeaderOrFollower,
     #[error("the topic was deleted")]
@@ -58,7 +58,7 @@ pub enum AppendError {
     /// Too few replicas were in sync after the append. The records may still be committed.
     #[error("too few replicas are in sync since the records were written; they may still be committed")]
     NotEnoughReplicasAfterAppend,
-    /// The records were not committed before the deadline. They may still be.
+    /// The records were not committed before the deadline. They may still be committed later.
     #[error("the records were not replicated in time; they may still be committed")]
     TimedOut,
     /// Only the reserved disk space is left. Nothing was written.
@@ -71,7 +71,7 @@ pub enum AppendError {
     /// The broker cannot open the log's files because too many are open. Nothing was written.
     #[error("the broker has too many open files: nothing was written; retry")]
     TooManyOpenFiles,
-    /// The log directory has failed. The broker's log has the error.
+    /// The log directory has failed. The broker has logged the cause.
     #[error("the partition's log directory is offline")]
     Storage,
     /// The records violate the format or the topic's settings.
@@ -80,7 +80,7 @@ pub enum AppendError {
         /// Kafka's error code.
         code: ErrorCode,
         message: String,
-        /// The invalid records, if the error is about single records (KIP-467).
+        /// The invalid records, if the error concerns individual records instead of the whole batch (KIP-467).
         records: Vec<RecordError>,
     },
     /// The producer's sequence numbers have a gap.
@@ -92,7 +92,7 @@ pub enum AppendError {
     /// The transaction ended between the batch's verification and its append. Nothing was written.
     #[error("the transaction ended while the batch was in flight")]
     TransactionEnded,
-    /// The producer's state is not known here, and the batch does not start a sequence.
+    /// The log has no state for this producer, and the batch does not start a new sequence.
     #[error("unknown producer: {0}")]
     UnknownProducer(String),
 }
@@ -105,15 +105,15 @@ impl AppendError {
             AppendError::NotEnoughReplicas { .. } => ErrorCode::NotEnoughReplicas,
             AppendError::NotEnoughReplicasAfterAppend => ErrorCode::NotEnoughReplicasAfterAppend,
             AppendError::TimedOut => ErrorCode::RequestTimedOut,
-            // Kafka has no better code, and clients retry after this one.
+            // Kafka has no more specific code for these errors. Clients retry after `KafkaStorageError`.
             AppendError::DiskFull { .. } | AppendError::TooManyOpenFiles | AppendError::Storage => {
                 ErrorCode::KafkaStorageError
             }
             AppendError::Invalid { code, .. } => *code,
             AppendError::OutOfOrderSequence(_) => ErrorCode::OutOfOrderSequenceNumber,
             AppendError::InvalidProducerEpoch(_) => ErrorCode::InvalidProducerEpoch,
-            // Clients of all versions retry after this code, and the retry gets the coordinator's
-            // exact error.
+            // Use `NotEnoughReplicas` because clients of all versions retry after it. The retry is verified with the
+            // transaction coordinator again, and gets the precise error.
             AppendError::TransactionEnded => ErrorCode::NotEnoughReplicas,
             AppendError::UnknownProducer(_) => ErrorCode::UnknownProducerId,
         }

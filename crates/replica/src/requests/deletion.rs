@@ -11,10 +11,10 @@ pub struct RecordsDeleted {
     pub leader_epoch: LeaderEpoch,
 }
 
-/// Why records were not deleted, or not on all replicas (KIP-107).
+/// Why a DeleteRecords request (KIP-107) failed, on the leader or while waiting for the followers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DeleteRecordsError {
-    /// Another broker leads, none does, or this leader is not certain any more that it leads.
+    /// This broker is not the partition's leader, or can no longer be certain that it is.
     #[error("this broker does not lead the partition now")]
     NotLeaderOrFollower,
     #[error("the topic was deleted")]
@@ -30,7 +30,7 @@ pub enum DeleteRecordsError {
     /// The leader has deleted the records, but not all live replicas did before the deadline.
     #[error("not all live replicas deleted the records before the timeout")]
     TimedOut,
-    /// The log directory has failed. The broker's log has the error.
+    /// The log directory has failed. The broker has logged the cause.
     #[error("the partition's log directory is offline")]
     Storage,
 }

@@ -5,7 +5,7 @@ use raftsman_types::{LeaderEpoch, Offset};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorLog {
     pub leader_epoch: LeaderEpoch,
-    /// The epoch of the mirror state that the replica enforces.
+    /// The `Mirror::epoch` in the settings that this replica currently applies.
     pub mirror_epoch: i64,
     pub start: Offset,
     pub high_watermark: Offset,
@@ -20,11 +20,11 @@ pub struct MirrorLog {
 /// An operation of a cluster link on the leader's log of a mirror topic. Clients cannot write to that log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MirrorChange {
-    /// Appends the source's batches under this leader's epoch.
+    /// Appends batches from the source cluster. They keep their offsets, and get this leader's epoch.
     Append(Vec<RecordBatch>),
-    /// Deletes committed records that the source has deleted.
+    /// Advances the log start offset to the source partition's, but not beyond the high watermark.
     AdvanceStart(Offset),
-    /// Moves an empty log to a later offset. The replica leads again in the next leader epoch.
+    /// Resets an empty log to start at a later offset. The replica resigns, and leads again in the next leader epoch.
     BeginAt(Offset),
     AbortTransactions,
     /// Quarantines the records from `common_end` on, and truncates the log to `to` or below. The

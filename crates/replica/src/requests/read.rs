@@ -28,7 +28,7 @@ impl From<Isolation> for OffsetReader {
     }
 }
 
-/// A topic's settings for fetch requests of old versions.
+/// The topic settings that apply to old versions of the Fetch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FetchSettings {
     /// `message.downconversion.enable`: whether records are converted to formats 0 and 1.
@@ -46,7 +46,7 @@ pub struct FetchRead {
     /// Whether to return one batch even if it is larger than `max_bytes` (KIP-74).
     pub at_least_one: bool,
     pub isolation: Isolation,
-    /// Whether an in-sync follower may serve the fetch, too (KIP-392).
+    /// Whether a follower may serve the fetch (KIP-392). If false, only the leader may.
     pub allows_follower: bool,
 }
 
@@ -73,8 +73,8 @@ pub struct Fetched {
     /// Whether no records are returned because they are still being downloaded from object storage.
     /// The partition's readers are woken when the download ends.
     pub is_pending: bool,
-    /// Whether the records are from object storage. A remote read ends at a block boundary, so waiting would
-    /// not return more bytes.
+    /// Whether the records are from object storage. Such a read ends at a block boundary, so waiting for the fetch's
+    /// `min_bytes` would not return more data.
     pub is_remote: bool,
     /// The size of the first batch of a local read, if that batch exceeds `max_bytes` and was not read.
     pub oversized_bytes: Option<usize>,
@@ -101,15 +101,15 @@ impl Fetched {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FetchError {
-    /// Another broker leads, none does, or this leader is not certain any more that it leads.
+    /// This broker is not the partition's leader, or can no longer be certain that it is.
     #[error("this broker does not lead the partition now")]
     NotLeaderOrFollower,
     #[error("the topic was deleted")]
     UnknownTopicOrPartition,
-    /// The client knows an older leader epoch.
+    /// The client's leader epoch is older than this broker's.
     #[error("the client's leader epoch is older than the partition's")]
     FencedLeaderEpoch,
-    /// The client knows a newer leader epoch than this broker.
+    /// The client's leader epoch is newer than this broker's.
     #[error("the client's leader epoch is newer than this broker knows")]
     UnknownLeaderEpoch,
     #[error("the offset is outside the log, which starts at {start} and ends at {end}")]
@@ -122,7 +122,7 @@ pub enum FetchError {
     /// partition's true high watermark may be higher (KIP-207).
     #[error("the leader is new and does not know the high watermark yet")]
     OffsetNotAvailable,
-    /// The stored batch is corrupt, and no intact copy is known. The broker's log says what to do.
+    /// The stored batch is corrupt, and no intact copy is known. The broker has logged instructions for the operator.
     #[error("the stored batch is corrupt")]
     Corrupt,
     /// A stored batch is corrupt, but another copy may be intact.
@@ -131,15 +131,15 @@ pub enum FetchError {
     /// The broker cannot open the log's files because too many are open.
     #[error("the broker has too many open files: retry")]
     TooManyOpenFiles,
-    /// The log directory has failed. The broker's log has the error.
+    /// The log directory has failed. The broker has logged the cause.
     #[error("the partition's log directory is offline")]
     Storage,
-    /// An object storage read has failed. The broker's log has the error.
+    /// An object storage read has failed. The broker has logged the cause.
     #[error("the records cannot be read from object storage now: retry")]
     Bucket,
     #[error("the request to object storage timed out")]
     BucketTimedOut,
-    /// The read panicked. The broker's log has the location of the panic.
+    /// The read panicked. The broker has logged the location of the panic.
     #[error("reading the records ended in a panic, which is a bug in Raftsman")]
     Panicked,
 }
@@ -155,7 +155,7 @@ impl FetchError {
             FetchError::OffsetNotAvailable => ErrorCode::OffsetNotAvailable,
             FetchError::Corrupt => ErrorCode::CorruptMessage,
             FetchError::Panicked => ErrorCode::UnknownServerError,
-            // Clients retry after this code.
+            // These errors can be temporary, and clients retry after `KafkaStorageError`.
             FetchError::Repairing | FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket => {
                 ErrorCode::KafkaStorageError
             }
@@ -178,7 +178,7 @@ pub struct ListedOffset {
 pub enum ReplicaRole {
     Leader,
     Follower,
-    /// No broker leads, the metadata does not say which one does, or the log directory is offline.
+    /// Neither leader nor follower: the partition has no known leader, or the replica's log directory is offline.
     Idle,
 }
 

@@ -4,8 +4,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use raftsman_records::BatchHeader;
 use raftsman_types::{ErrorCode, ProducerEpoch};
 
-/// The maximum number of rejections remembered per connection, one for each pair of producer and partition. Beyond
-/// that, the oldest is forgotten.
+/// The maximum number of rejections remembered per connection. Each pair of producer and partition has at most one. At
+/// the limit, the oldest rejection is evicted.
 const MAX_PARTITIONS: usize = 1024;
 /// How far a batch's sequence number may be ahead of a rejected batch's, and still be treated as in flight behind it.
 /// The limit has to cover five requests, the most that an idempotent producer keeps in flight.
@@ -13,18 +13,19 @@ const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 
 /// The batches of idempotent producers that were rejected on one connection with an error that clients retry.
 ///
-/// Clients keep several batches of a partition in flight. Suppose the first is rejected because this broker
-/// does not lead yet, and the next one arrives after it has become leader. The next batch then leaves a gap
-/// in the sequence numbers. The error must not be OUT_OF_ORDER_SEQUENCE_NUMBER: librdkafka would start a new
-/// producer epoch and renumber the unacknowledged records of all partitions. Some of them are already in a
-/// log, and no broker could recognize their duplicates. So batches that were in flight behind a rejected one
-/// are rejected with the same error until the client retries.
+/// Clients keep several batches of a partition in flight. Suppose the first is rejected because this broker is not the
+/// leader yet, and the second arrives after it has become leader. The second batch leaves a gap in the sequence
+/// numbers, but must not get OUT_OF_ORDER_SEQUENCE_NUMBER. After that error, librdkafka starts a new producer epoch and
+/// renumbers the unacknowledged records of all partitions. Some of those records are already in a log, and would be
+/// duplicated. So a batch that was in flight behind a rejected batch gets the rejected batch's error, until the client
+/// retries.
 ///
 /// Batches in flight have increasing sequence numbers. So the client is retrying if a batch's sequence number does not
 /// increase (the rejected batch again, an earlier batch, or 0), or if the batch has a new producer epoch.
 #[derive(Debug, Default)]
 pub struct RejectedBatches {
-    /// The last rejected batch for each hash of producer and partition. A collision only causes one unnecessary retry.
+    /// The last rejected batch, keyed by a hash of the producer id and the partition. A hash collision only causes one
+    /// unnecessary retry.
     rejections: HashMap<u64, RejectedBatch>,
     count: u64,
 }
@@ -68,8 +69,8 @@ impl RejectedBatches {
                 return;
             }
             (Some(error), _) if error.is_retriable() => error,
-            // The client will not retry this batch, but will retry the rejected batch before it, so keep that batch's
-            // error.
+            // This batch's error is not retriable, but the client will still retry the earlier rejected batch. Keep the
+            // earlier batch's error.
             (Some(_), Some(before)) => before.error,
             (Some(_), None) => return,
         };
@@ -97,8 +98,8 @@ impl RejectedBatches {
 }
 
 impl RejectedBatch {
-    /// Whether a batch was sent behind the rejected one, before the client knew of the rejection. After
-    /// 2³¹−1, sequence numbers continue with 0.
+    /// Whether `batch` was sent after this rejected batch, before the client knew of the rejection. Sequence numbers
+    /// wrap from 2³¹−1 to 0.
     fn is_before(&self, batch: &BatchHeader) -> bool {
         let distance = batch.base_sequence.wrapping_sub(self.sequence) & i32::MAX;
         batch.producer_epoch == self.producer_epoch && (1..=MAX_IN_FLIGHT_RECORDS).contains(&distance)
@@ -128,7 +129,8 @@ mod tests {
         BatchHeader::parse(&builder.build(0, LeaderEpoch::NONE)).expect("whole")
     }
 
-    /// A batch's epoch and sequence number, the error of a rejected batch before it, and its own result.
+    /// One batch of a test case: its producer epoch, its sequence number, the expected result of `rejection_before`,
+    /// and the error to pass to `record_result`.
     type Step = (i16, i32, Option<ErrorCode>, Option<ErrorCode>);
 
     #[test]

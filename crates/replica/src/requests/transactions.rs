@@ -26,9 +26,8 @@ pub enum TransactionStatus {
     Unchecked,
 }
 
-/// The log's position before a transaction was verified with its coordinator. The append fails if a
-/// marker has ended the transaction since then, because the batch would start a hanging
-/// transaction.
+/// The leader epoch and log position from before a transaction was verified with its coordinator. The append fails if a
+/// marker has ended the transaction after that position, because the batch would start a hanging transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionGuard {
     pub(crate) leader_epoch: LeaderEpoch,

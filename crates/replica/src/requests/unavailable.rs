@@ -3,7 +3,7 @@ use crate::{AppendError, DeleteRecordsError, FetchError};
 /// Why a replica is not available.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplicaUnavailable {
-    /// The partition is on other brokers, or on none.
+    /// This broker has no replica of the partition.
     NotHere,
     Offline,
     Deleted,

@@ -67,7 +67,8 @@ pub(crate) struct ChangedPartitions {
 impl ChangedPartitions {
     pub fn add(self: &Arc<Self>, partition: u32) {
         if self.partitions.lock().insert(partition) {
-            // A reader that is not waiting keeps the notification and returns immediately from its next wait.
+            // If the reader is not waiting now, `Notify` stores the notification, and the reader's next wait returns
+            // immediately.
             wake_soon(self, |changed| changed.signal.notify_one());
         }
     }

@@ -7,8 +7,8 @@ pub(crate) const SEGMENT_COST_BYTES: u64 = 64 << 10;
 
 /// Throttles the scrubber's disk reads by sleeping between them.
 pub(crate) struct Pacer {
-    /// Each pause lasts at least this many times as long as the reads before it. Reads therefore
-    /// become rarer when clients keep the disk or the CPU busy.
+    /// The minimum ratio of a pause to the duration of the reads before it. When clients keep the disk or the CPU busy,
+    /// reads take longer, so the scrubber also pauses longer.
     yield_factor: u32,
     bytes: u64,
     since: Instant,

@@ -9,9 +9,11 @@ use raftsman_types::{DirectoryId, Offset, TopicIdPartition, WallTime};
 
 use crate::ReplicaConfig;
 
-/// The minimum read rate. A small directory finishes early, and the thread sleeps for the rest of the interval.
+/// The minimum scrub read rate. At this rate, the pass over a small log directory finishes before the scrub interval
+/// ends, and the thread sleeps until the next pass.
 const MIN_BYTES_PER_SECOND: u64 = 1 << 20;
-/// The fraction of the scrub interval in which a pass should finish. The rest allows for log growth and pauses.
+/// The fraction of the scrub interval in which a pass should finish. The remaining time is a margin for log growth and
+/// pauses.
 const PLANNED_SHARE: f64 = 0.75;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -40,7 +42,7 @@ impl ScrubSettings {
     }
 }
 
-/// A place in a pass: the [`rank`] of a replica, and the next offset to read in it.
+/// A position in a scrub pass: the [`rank`] of a replica, and the next offset to read in that replica.
 pub(crate) type Cursor = (u32, Offset);
 
 /// Returns a replica's sort key in a scrub pass. The key depends on the log directory, so that brokers scrub their
@@ -52,7 +54,7 @@ pub(crate) fn rank(directory: DirectoryId, at: TopicIdPartition) -> u32 {
 /// The persisted scrub progress of a log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ScrubProgress {
-    /// When the latest pass began; before the first one, when the broker started.
+    /// When the latest pass began. Before the first pass, this is the broker's start time.
     pub started: WallTime,
     pub completed: Option<WallTime>,
     /// The position of the pass in progress, or `None` between passes.
@@ -64,8 +66,8 @@ impl ScrubProgress {
         ScrubProgress { started: now, completed: None, cursor: None }
     }
 
-    /// Returns the time until the next pass is due. A start time in the future comes from a wrong
-    /// clock, and makes the pass due immediately.
+    /// Returns the time until the next pass is due. If `started` is in the future, the clock was wrong, and the pass is
+    /// due immediately.
     pub fn due_in(&self, now: WallTime, interval: Duration) -> Duration {
         let is_resting = self.cursor.is_none() && self.completed.is_some();
         age(self.started, now).filter(|_| is_resting).map_or(Duration::ZERO, |age| interval.saturating_sub(age))

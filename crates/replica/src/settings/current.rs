@@ -1,5 +1,5 @@
-//! Provides all retention and compaction settings, through types that guarantee that the metadata
-//! is recent enough to delete data by.
+//! The types through which replicas get their retention and compaction settings. They guarantee that data is never
+//! deleted based on stale metadata.
 
 use std::collections::HashMap;
 use std::ops::Deref;
@@ -24,9 +24,9 @@ pub(crate) struct CurrentImage {
     resolved: Mutex<HashMap<Option<TopicId>, Arc<TopicSettings>>>,
 }
 
-/// Proof that the metadata is recent enough to delete data by: the active controller has confirmed this
-/// [`CurrentImage`] within the session timeout, and deletion is not suspended. Obtain one immediately before each
-/// deletion, and do not store it.
+/// Proof that data may be deleted based on this [`CurrentImage`]: the active controller has confirmed the image within
+/// the session timeout, and deletion is not suspended. Obtain a permit immediately before each deletion, and do not
+/// store it.
 pub(crate) struct DeletionPermit(Arc<CurrentImage>);
 
 impl CurrentImage {
@@ -81,7 +81,8 @@ impl Deref for DeletionPermit {
 }
 
 impl TopicSettings {
-    /// The settings of a replica whose topic is not known yet. They delete nothing.
+    /// The settings for a replica whose topic is not known yet. Retention, compaction and producer expiration are
+    /// disabled.
     pub fn without_policy(config: &ReplicaConfig) -> TopicSettings {
         let defaults = TopicSettings::of("", &MetadataImage::default(), config);
         let log = LogConfig {

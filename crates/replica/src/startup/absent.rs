@@ -1,11 +1,11 @@
 //! Finds replicas that the metadata assigns to this broker but that are not on its disks. Only the first image with
 //! this broker's registration is checked, because partitions that appear in later images are new.
 //!
-//! Some missing replicas are, or may be, in a log directory that has failed (KIP-858). They stay offline, because new,
-//! empty replicas in another directory would silently replace what the failed one holds. Other missing replicas are
-//! lost from a directory that works, or were never created. An empty replacement could be elected leader, so none is
-//! created while the metadata relies on the missing replica. Instead the broker registers again and reports the replica
-//! as missing.
+//! A missing replica that may be in a failed log directory (KIP-858) stays offline. Otherwise an empty replica in
+//! another directory would silently replace its data. Any other missing replica was lost from a working directory, or
+//! was never created. Such a replica is not recreated while the metadata lists it as leader or in the ISR or ELR,
+//! because the empty replica could be elected leader. Instead the broker registers again and reports the replica as
+//! missing.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -29,8 +29,8 @@ enum ReplicaLocation {
 }
 
 impl ReplicaManager {
-    /// Whether the metadata counts on replicas that do not exist. This broker should then register
-    /// again before it is unfenced.
+    /// Whether the metadata expects this broker to have the records of replicas that are missing. If so, the broker
+    /// should register again, reporting those replicas, before it is unfenced.
     pub fn has_missing(&self) -> bool {
         self.inner.absent.is_missing_some.load(Ordering::Acquire)
     }
@@ -40,8 +40,8 @@ impl ReplicaManager {
         self.inner.absent.missing.lock().clone()
     }
 
-    /// Finds the missing replicas in the first image with this broker's registration. `at_start` is
-    /// set for the first such image of this process.
+    /// Finds the replicas that `image` assigns to this broker but that are not on disk. Call it with the first image
+    /// after each registration. `at_start` is true for the first call in this process.
     pub(crate) fn find_absent(&self, image: &MetadataImage, at_start: bool) {
         let absent = &self.inner.absent;
         let me = self.inner.core.me();
@@ -73,7 +73,8 @@ impl ReplicaManager {
             if absent.incomplete.contains(&name) && !has_existed {
                 continue;
             } else if has_existed || absent.gone.contains(&name) || is_taken(&name) || self.is_metadata_outdated() {
-                // With outdated metadata, the replica may have been moved to another broker since.
+                // Outdated metadata also counts as a loss, because the replica may have existed and been reassigned to
+                // another broker after that metadata was written.
                 if is_counted_on || state.last_known_leader == Some(me) {
                     self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);
@@ -93,8 +94,8 @@ impl ReplicaManager {
         absent.set_missing(missing);
     }
 
-    /// Checks whether a replica is in the log directory that the metadata names. If it is not, and
-    /// is not being moved there, it may be a stale copy on a disk that was reattached.
+    /// Checks whether a replica is in the log directory that the metadata names, or is being moved there. A replica in
+    /// any other directory may be a stale copy on a reattached disk.
     fn check_location(&self, replica: &Partition, state: &PartitionImage, missing: &mut MissingReplicas) {
         let absent = &self.inner.absent;
         let at = replica.at;
@@ -160,8 +161,8 @@ impl ReplicaManager {
         missing.gone.contains(&at) || missing.unconfirmed.contains(&at)
     }
 
-    /// Whether the replica is in a log directory that this broker has started without, and cannot be
-    /// copied from a leader.
+    /// Whether the replica has to wait for its log directory: the metadata names a directory that this broker was
+    /// started without, and the partition has no leader to copy the records from.
     fn awaits_directory(&self, state: &PartitionImage) -> bool {
         state.leader.is_none() && self.is_in_missing_directory(state)
     }

@@ -1,6 +1,6 @@
 //! Chooses between copies of one replica in several log directories. Such duplicates occur when a disk is reattached,
-//! or after a crash at the end of a move. A copy is deleted only if the chosen one has all its records; otherwise it is
-//! renamed to `-stray`.
+//! or after a crash at the end of a move. An unused copy is deleted only if the chosen copy has all its records.
+//! Otherwise it is renamed with the suffix `-stray`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -136,7 +136,8 @@ fn choose(candidates: &[Candidate], state: Option<&PartitionImage>, me: BrokerId
     let Some(recorded) = candidates.iter().position(|candidate| Some(candidate.directory().id) == directory) else {
         return longest;
     };
-    // The longer copy is not chosen if another broker may lead, because a follower would truncate the extra records.
+    // Keep the recorded copy if another broker may become leader. As a follower, this broker would truncate the longer
+    // copy's extra records.
     let may_follow = state.is_some_and(|state| state.holders().iter().any(|id| *id != me));
     if !may_follow && candidates[longest].extends(&candidates[recorded]) { longest } else { recorded }
 }
@@ -174,7 +175,8 @@ impl Candidate {
             && own.compare_with(end).is_ok_and(|it| matches!(it.logs, LogComparison::Agree))
     }
 
-    /// Whether this log continues `other` without bringing back records that were deleted there.
+    /// Whether this log extends `other`: it ends later, does not diverge, and has no records below the log start offset
+    /// of a non-empty `other`.
     fn extends(&self, other: &Candidate) -> bool {
         let (own, others) = (self.offsets(), other.offsets());
         own.end > others.end && (others.is_empty() || own.start >= others.start) && self.agrees_with(other)

@@ -1,5 +1,5 @@
-//! Handles the future replicas (copies) that are found at startup. Either their moves were still in progress, or a
-//! crash came between a move's two final renames. The copies have the same names as in Kafka.
+//! Handles the future replicas (copies) that are found at startup. Either their moves were still in progress, or the
+//! broker crashed between a move's two final renames. Their directories are named like Kafka's (`-future`).
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,8 +24,8 @@ impl ReplicaManager {
         self.inner.moves.found(copies);
     }
 
-    /// Continues, finishes or cancels the moves that the last run of this broker left. The choice depends on the first
-    /// image with this broker's registration.
+    /// Continues, finishes or cancels the moves between log directories that a restart interrupted. `image` is the
+    /// first image with this broker's registration.
     pub(crate) fn resolve_copies(&self, image: &CurrentImage) {
         self.resolve_duplicates(image);
         for copy in self.inner.moves.copies() {
@@ -33,7 +33,7 @@ impl ReplicaManager {
             let is_assigned = image.partition(copy.at).is_some_and(|state| state.has_replica(self.inner.core.me()));
             match (replica, is_assigned) {
                 (Some(replica), true) => self.inner.continue_move(replica, copy),
-                // The replica's directory has failed, or the replica is lost: see `adopt_copy`.
+                // The source replica is lost, or its log directory has failed. Keep the copy for `adopt_copy`.
                 (None, true) => {}
                 (replica, false) => self.inner.discard(&copy, replica.as_deref()),
             }
@@ -65,9 +65,9 @@ impl Replicas {
         copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO);
     }
 
-    /// Promotes the future replica of a lost replica, so that less has to be fetched from the leader. The metadata does
-    /// not rely on the future replica's records. Renames the future replica's directory to `path`, and returns its
-    /// flushed offset.
+    /// Replaces a lost replica with its future replica, so that fewer records have to be fetched from the leader.
+    /// Renames the future replica's directory to `path`, and returns its flushed offset. The metadata does not rely on
+    /// the future replica's records.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let directory = copy.directory();
         let flushed_offset = copy.snapshot().flushed_offset;

@@ -66,8 +66,8 @@ struct FoundReplica {
 }
 
 impl Opening<'_> {
-    /// Opens replicas on `threads` threads, including this one (`num.recovery.threads.per.data.dir`). The
-    /// result has the order of `found`, but corrupt replicas may come earlier.
+    /// Opens replicas on `threads` threads (`num.recovery.threads.per.data.dir`), including the calling thread. The
+    /// results are in the order of `found`, except that corrupt replicas may come earlier.
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
         let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
         parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
@@ -114,8 +114,8 @@ impl Opening<'_> {
         opened
     }
 
-    /// Returns the id, name and path of a replica found on disk. Returns `None` if it has no topic
-    /// id because a crash interrupted its creation, which is completed later.
+    /// Returns the id, name and path of a replica found on disk. Returns `None` if the replica has no topic id because
+    /// a crash interrupted its creation. The creation is completed when the metadata is applied.
     fn identify(&self, replica: &PartitionDirectory) -> Option<FoundReplica> {
         let at = TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition };
         let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
@@ -167,8 +167,8 @@ impl Opening<'_> {
         tickets
     }
 
-    /// Completes the opening of a log after its sync, if it needed one. All its records now count
-    /// as flushed.
+    /// Finishes opening a log: completes the flush for `ticket`, if there is one, and restores the checkpointed
+    /// offsets. Afterwards all the log's records count as flushed.
     fn finish(&self, found: &FoundReplica, mut log: Log, ticket: Option<FlushTicket>) -> Result<Log, LogError> {
         if let Some(ticket) = ticket {
             log.complete_flush(ticket)?;

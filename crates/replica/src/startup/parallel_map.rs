@@ -4,8 +4,8 @@ use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-/// Runs `work` on all items, on `threads` threads including this one. With one thread, everything
-/// runs here, in order. The results have the order of the items.
+/// Runs `work` on all items, on `threads` threads including the calling thread. With one thread, the items are
+/// processed in order. The results are always in the order of the items.
 ///
 /// # Panics
 /// If `work` panics.
@@ -21,7 +21,7 @@ pub(crate) fn parallel_map<T: Sync, R: Send>(items: &[T], threads: usize, work: 
     };
     let mut done = thread::scope(|scope| {
         let helper = || thread::Builder::new().name("recovery".to_owned()).spawn_scoped(scope, take_turns);
-        // If no more threads can be started, the work only takes longer.
+        // Ignore a failure to spawn a thread: the other threads process its items.
         let helpers: Vec<_> = (1..threads.min(items.len())).map_while(|_| helper().ok()).collect();
         let mut done = take_turns();
         for helper in helpers {
@@ -53,7 +53,7 @@ mod tests {
     fn one_thread_is_the_callers_and_several_run_at_the_same_time() {
         let here = current().id();
         assert!(parallel_map(&[1, 2, 3], 1, |_| current().id()).iter().all(|id| *id == here));
-        // No thread gets past the barrier alone.
+        // The barrier blocks until three threads run at the same time.
         let all = Barrier::new(3);
         let ids = parallel_map(&[1, 2, 3], 3, |_| {
             all.wait();

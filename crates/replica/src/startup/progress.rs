@@ -11,7 +11,7 @@ use raftsman_types::{LogLimiter, MonotonicTime};
 /// The interval between log lines about one directory.
 const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How many replicas of one directory are open. The threads that open them share it.
+/// The progress of opening one log directory's replicas, shared by the recovery threads.
 #[derive(Debug)]
 pub(crate) struct OpeningProgress {
     replicas: usize,
@@ -33,7 +33,8 @@ pub(crate) struct ProgressReport {
 impl OpeningProgress {
     pub fn begin(replicas: usize, now: MonotonicTime) -> OpeningProgress {
         let mut limiter = LogLimiter::new(1, PROGRESS_LOG_INTERVAL);
-        // Uses up the first period, so that a directory that opens quickly logs nothing.
+        // Consume the limiter's first permit, so that a directory that opens within `PROGRESS_LOG_INTERVAL` logs no
+        // progress.
         limiter.admit(now);
         let (opened, checked_bytes, converted_bytes) = Default::default();
         OpeningProgress { replicas, opened, checked_bytes, converted_bytes, limiter: Mutex::new(limiter) }
@@ -101,7 +102,7 @@ mod tests {
 
         let slow = OpeningProgress::begin(3, at(0));
         assert_eq!(slow.opened(at(100)), None);
-        // A single large log may take long, so progress is logged within it, too.
+        // Progress is also reported in the middle of a log, because recovering a single large log may take long.
         let report = ProgressReport { opened: 1, replicas: 3, checked_bytes: 30, converted_bytes: 20 };
         assert_eq!([slow.worked(Converted(20), at(4_000)), slow.worked(Checked(30), at(5_000))], [None, Some(report)]);
         assert_eq!(slow.opened(at(5_001)), None);

@@ -37,8 +37,7 @@ pub enum OpenError {
 /// The replicas found in all log directories.
 pub(crate) struct FoundReplicas {
     pub directories: Vec<Arc<Directory>>,
-    /// Log directories that could not be opened, including those that were known to be unusable
-    /// before.
+    /// Log directories that could not be opened, plus those in `ReplicaConfig::unusable_directories`.
     pub unusable: Vec<PathBuf>,
     pub partitions: HashMap<TopicIdPartition, Arc<Partition>>,
     pub corrupt: BTreeMap<TopicIdPartition, CorruptReplica>,
@@ -240,7 +239,8 @@ impl OpenedDirectory {
         Ok(mark)
     }
 
-    /// Lists the replicas in a log directory. A replica with a malformed topic id is left out, renamed and kept.
+    /// Lists the replicas in a log directory. A replica with a malformed topic id is not listed: its directory is
+    /// renamed as a stray, and the replica is added to `gone`.
     fn readable(&mut self, files: &LogDirectory) -> Result<Vec<PartitionDirectory>, OpenError> {
         let mut readable = Vec::new();
         for found in files.partitions()? {
@@ -261,9 +261,10 @@ impl OpenedDirectory {
     }
 
     /// Fills `gone` with the replicas whose files are lost, and `incomplete` with those whose creation was interrupted.
-    /// A missing replica is lost only if its recovery point is above 0, because an unflushed one may vanish in a power
-    /// failure. A directory without a topic id counts as lost in two cases: it was flushed but is now empty, or it has
-    /// records and may have unreplayed journal entries. Otherwise it counts as incomplete.
+    /// A missing replica counts as lost only if its recovery point is above 0, because a replica that was never flushed
+    /// may vanish in a power failure. A replica without a topic id counts as lost if it was flushed but is now empty,
+    /// or if it has records and may have unreplayed journal entries. Any other replica without a topic id is
+    /// incomplete.
     fn find_gone(
         &mut self,
         files: &LogDirectory,
@@ -330,7 +331,7 @@ pub(crate) fn close(inner: &Replicas) -> bool {
     let replicas = inner.replicas_and_copies();
     let mut all_clean = true;
     for directory in inner.directories.iter() {
-        // An offline directory's logs may need their journal.
+        // Keep an offline directory's journal, because it may have records that the log files lack.
         let remove_journal = |()| if directory.is_offline() { Ok(()) } else { directory.files.journal().remove() };
         let closed = match close_logs(directory, &replicas).and_then(remove_journal) {
             Ok(()) => true,

@@ -27,7 +27,7 @@ const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
 /// KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
 
-/// The allowance for everything except record batches in the size limit of a leader's replication frame.
+/// The bytes reserved for fields other than record batches, in the size limit of a `pb::LeaderFrame`.
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {
@@ -39,7 +39,7 @@ enum StreamEnd {
     Broken(String),
 }
 
-/// Keeps the stream open while any partition follows over it.
+/// Keeps the stream connected while any partition replicates over it.
 pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
     let timeouts = StreamTimeouts::of_session(core.config.session_timeout);
     let policy = Backoff { initial: FIRST_BACKOFF, max: timeouts.max_backoff };
@@ -50,7 +50,8 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         let mut was_connected = false;
         let mut connection = FollowerConnection::begin(&core, &stream);
         let ended = run_connection(&core, &mut connection, &address, &mut was_connected).await;
-        // When the follower closes a stream, it may see the leader's resulting close first. That is not a failure.
+        // If this follower closed the stream itself, it may first observe the leader closing its end in response. Do
+        // not treat that as a failure.
         let ended = if connection.is_superseded() { StreamEnd::Superseded } else { ended };
         connection.on_end();
         // Connections that break as soon as they are open count as failed attempts.
@@ -76,8 +77,8 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
     }
 }
 
-/// Waits for a random part of `backoff`, so that a leader's followers do not all reconnect together. Returns whether
-/// a change of the stream ended the wait.
+/// Waits for 50 to 100% of `backoff`, so that a leader's followers do not all reconnect together. Returns whether
+/// [`FetchStream::changed`] ended the wait early.
 async fn wait_to_reconnect(stream: &FetchStream, backoff: Duration) -> bool {
     let interrupted = async {
         tokio::time::sleep(MAX_UNINTERRUPTED_BACKOFF).await;
@@ -129,7 +130,8 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let broken = |error: &(dyn std::error::Error + 'static)| StreamEnd::Broken(raftsman_net::root_cause(error));
     let timeouts = StreamTimeouts::of_session(core.config.session_timeout);
-    // The HTTP/2 windows are twice the largest credit, so that only the credit limits what a leader sends.
+    // Make the HTTP/2 windows larger than the replication credit (`CreditWindow`) can grow, so that only the credit
+    // limits what the leader sends.
     let window = 2 * core.config.credit_bytes as usize + core.config.extra_credit_bytes;
     let window = window.clamp(MAX_HTTP2_FRAME_BYTES as usize, MAX_WINDOW_BYTES) as u32;
     let channel = raftsman_net::endpoint(&host_port)
@@ -143,7 +145,7 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
         ))
         .await
         .map_err(|e| broken(&e))?;
-    // Batches are not split: the last one in a frame may be as large as the largest batch.
+    // Allow for one maximum-size batch beyond `frame_bytes`, because the leader never splits a batch across frames.
     let max_frame_bytes = core.config.frame_bytes + core.config.max_batch_bytes + MAX_FRAME_OVERHEAD_BYTES;
     let replied = tokio::time::timeout(timeouts.connect, replicate(channel, frames, max_frame_bytes)).await;
     match replied {

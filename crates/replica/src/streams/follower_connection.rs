@@ -15,18 +15,17 @@ use crate::wakes::HeldWakes;
 /// How often partitions whose subscription was rejected are checked, to resubscribe them after their backoff.
 const RETRY_TICK: Duration = Duration::from_millis(10);
 
-/// A follower's end of one connection to a leader, without the transport: frames go in and come
-/// out.
+/// A follower's end of one connection to a leader. It produces and consumes frames, and the caller transports them.
 ///
-/// Frames may be taken as soon as the connection is dialled; the first one is the hello. Call
+/// Outgoing frames are available before the connection is established. The first frame carries `pb::Hello`. Call
 /// [`on_connected`](FollowerConnection::on_connected) when the leader has responded, and
-/// [`on_end`](FollowerConnection::on_end) when the connection is over.
+/// [`on_end`](FollowerConnection::on_end) when the connection has closed.
 pub(crate) struct FollowerConnection {
     core: Arc<Core>,
     stream: Arc<FetchStream>,
     generation: u64,
     credit: Credit,
-    /// Followers that were rejected and will subscribe again in a moment.
+    /// The partitions whose subscriptions were rejected. They subscribe again after a backoff.
     waiting: BTreeMap<TopicIdPartition, Arc<Partition>>,
     /// When to check the followers in `waiting`. Frames that arrive meanwhile do not postpone the check, so
     /// that a busy stream cannot delay it forever.

@@ -10,7 +10,7 @@ use crate::ReplicaManager;
 use crate::partition::core::SendStream;
 use crate::wakes::HeldWakes;
 
-/// A leader's end of one follower's connection, without the transport: frames go in and come out.
+/// A leader's end of one follower's connection. It produces and consumes frames, and the caller transports them.
 pub(crate) struct LeaderConnection {
     manager: ReplicaManager,
     send_stream: Arc<SendStream>,
@@ -59,7 +59,8 @@ impl LeaderConnection {
         for subscribe in frame.subscribe {
             self.open_subscription(&subscribe);
         }
-        // The probe response is processed last, because the rest of the frame may end subscriptions.
+        // Process the probe response last. It confirms this broker's leadership for all remaining subscriptions, so the
+        // frame's unsubscribes have to be applied first.
         if frame.echo > 0 {
             send_stream.on_probe_response(frame.echo);
             self.manager.on_probe_response();
@@ -82,8 +83,8 @@ impl LeaderConnection {
         };
         let at = TopicIdPartition { topic_id: TopicId(topic_id), partition: subscribe.partition };
         let Some(partition) = self.manager.partition(at) else {
-            // The partition is not on this broker, or not yet: the follower's metadata may be
-            // newer.
+            // This broker has no replica of the partition. It may get one soon, if the follower's metadata is newer
+            // than this broker's.
             return send_stream.reject(subscribe.subscription, ErrorCode::NotLeaderOrFollower, 0);
         };
         let request = SubscribeRequest {

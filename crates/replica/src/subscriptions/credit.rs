@@ -1,4 +1,5 @@
-//! Shares the memory budget for replication credit among a follower's connections.
+//! Shares a memory budget among a follower's connections. The budget limits their flow control credit: the record bytes
+//! that leaders may send before the follower has processed them.
 
 use std::sync::Arc;
 
@@ -6,7 +7,7 @@ use parking_lot::Mutex;
 use raftsman_replication::CreditWindow;
 use raftsman_types::MonotonicTime;
 
-/// The credit that all connections together may grant beyond their minimum.
+/// The total flow control credit that a follower's connections may grant beyond the minimum of each connection.
 pub(crate) struct CreditBudget {
     limit: usize,
     used: Mutex<usize>,
@@ -37,8 +38,8 @@ impl Credit {
     pub fn on_processed(&mut self, bytes: usize, now: MonotonicTime) -> usize {
         let mut used = self.budget.used.lock();
         let of_others = *used - self.window.extra_bytes();
-        // A connection may take only half of the budget that the other connections are not using, because it keeps its
-        // credit if it becomes idle.
+        // Let this connection take at most half of the budget that the other connections leave free. An idle connection
+        // keeps its credit, so taking everything could starve the others.
         let credit = self.window.on_processed(bytes, (self.budget.limit - of_others) / 2, now);
         *used = of_others + self.window.extra_bytes();
         credit

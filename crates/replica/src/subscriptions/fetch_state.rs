@@ -73,12 +73,11 @@ impl<R> Default for FetchStreamState<R> {
 }
 
 impl<R> FetchStreamState<R> {
-    /// The next frame; `None` if there is nothing to send and the credit is below `credit_due`.
+    /// Takes the next frame. Returns `None` if no messages are queued and the credit to return is below `credit_due`.
     pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
-        // The leader processes a frame's new subscriptions last, and ignores messages for unknown
-        // subscriptions. So acks and unsubscribes for a new subscription wait for a later frame. An
-        // ignored ack might never be repeated.
+        // Hold back acks and unsubscribes for a new subscription until a later frame. The leader processes a frame's
+        // new subscriptions last, so it would ignore those messages, and an ignored ack might never be repeated.
         let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
         let subscribes = self.subscribe.len().min(MAX_PER_FRAME);
         frame.subscribe.extend(self.subscribe.drain(..subscribes));

@@ -13,8 +13,8 @@ use super::fetch_state::{FetchStreamState, LeaderAddress};
 use super::replica::{StreamOwner, StreamedReplica, TicksStreams};
 use crate::wakes::wake_soon;
 
-/// The follower's side of the stream to one leader: the partitions that follow over it, and what
-/// has to be sent.
+/// The follower's side of the replication stream to one leader: the partitions that replicate over the stream, and the
+/// messages queued for the leader.
 pub(crate) struct FetchStream<O: StreamOwner> {
     pub leader: BrokerId,
     owner: Arc<O>,
@@ -48,7 +48,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Ends the current connection. Call it when this broker has a new epoch.
+    /// Closes the current connection, so that the next one announces the new broker epoch. Call it after each
+    /// registration.
     pub fn restart(&self) {
         self.state.lock().generation += 1;
         self.waker.wake();
@@ -97,7 +98,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         }
     }
 
-    /// Queues a subscription and returns its number. It replaces the partition's earlier one.
+    /// Queues a subscription, replacing any earlier subscription of the partition. Returns the new subscription's
+    /// number.
     pub fn subscribe(
         self: &Arc<Self>,
         partition: &Arc<O::Replica>,
@@ -138,7 +140,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         subscription
     }
 
-    /// Queues an ack. It replaces an older one of the same subscription.
+    /// Queues an ack, replacing any unsent ack of the same subscription.
     pub fn ack(self: &Arc<Self>, ack: pb::Ack) {
         let mut state = self.state.lock();
         if !state.connected || !state.by_subscription.contains_key(&ack.subscription) {
@@ -291,8 +293,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         if state.stopped || state.partitions.is_empty() { None } else { state.address.clone() }
     }
 
-    /// Starts a connection and returns its generation. The hello is created while the state is
-    /// locked, so that a later change of the broker epoch ends this connection.
+    /// Starts a connection and returns its generation. `hello` reads the broker epoch, and is called under the state's
+    /// lock. So if the epoch changes afterwards, `restart` is certain to close this connection.
     pub fn begin(&self, hello: impl FnOnce() -> pb::Hello) -> u64 {
         let mut state = self.state.lock();
         state.forget_connection();
@@ -308,7 +310,7 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         state.partitions.values().cloned().collect()
     }
 
-    /// Marks the connection as ended. Returns the partitions that have to be told.
+    /// Marks the connection as closed. Returns the partitions that the caller has to notify of the disconnect.
     pub fn disconnected(&self) -> Vec<Arc<O::Replica>> {
         let mut state = self.state.lock();
         state.forget_connection();

@@ -1,4 +1,4 @@
-//! What a stream needs from the replicas that it carries, and from their broker.
+//! The traits through which a replication stream accesses its replicas and their broker.
 
 use std::sync::Arc;
 
@@ -39,7 +39,8 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset;
     /// Whether the leader waits for this follower before it commits records.
     fn waits_for(&self, follower: BrokerId) -> bool;
-    /// The high watermark and the log start, for a follower that has all records.
+    /// The high watermark, log start offset and replicated offset. They are sent on their own when there are no records
+    /// to send.
     fn watermarks(&self) -> pb::Watermarks;
     /// Handles a follower's broken stream. The follower may still follow this leader and open
     /// another stream.
@@ -75,9 +76,9 @@ pub(crate) struct FollowerRecords {
 
 /// Why records cannot be sent now, although the log has more.
 pub(crate) enum SendDelay {
-    /// The records have to be read from the disk first.
+    /// The records are not in memory, and have to be loaded from disk first.
     Cold(ColdRead),
-    /// The quota of the follower or of this broker is used up.
+    /// The replication quota of the follower or of this broker is used up.
     Throttled,
     /// The follower has too much unacknowledged catch-up traffic in flight.
     WindowFull,

@@ -41,7 +41,8 @@ pub(super) struct Subscription<R> {
     /// Whether the subscription is queued for sending. It is then in the `ready` queue, or waits
     /// for a disk read, a quota or the catch-up window.
     pub ready: bool,
-    /// Whether the follower may still be catching up, so that no producer waits for its next records.
+    /// Whether the follower may still be catching up. If so, no producer waits for its next records, and the catch-up
+    /// window limits them.
     pub is_behind: bool,
     /// How many background disk reads were made for the next records. At `MAX_COLD_READS`, the stream falls back to a
     /// blocking read.
@@ -82,7 +83,7 @@ impl<R> SendStreamState<R> {
         while self.credit > 0 {
             let subscription = self.ready.pop_front().or_else(|| self.catch_up.next_waiting())?;
             if let Some(entry) = self.subscriptions.get_mut(&subscription) {
-                // Records appended from now on queue the subscription again.
+                // Clear the flag before the read, so that a concurrent append queues the subscription again.
                 entry.ready = false;
                 return Some(ReadySubscription {
                     subscription,
@@ -125,8 +126,9 @@ impl<R> SendStreamState<R> {
         has_waited
     }
 
-    /// Marks a subscription as queued before the caller parks it. Returns false if the subscription has ended or a
-    /// concurrent append has already queued it. The caller must not queue it again then.
+    /// Sets a subscription's `ready` flag before the caller makes it wait for a disk read, a quota or the catch-up
+    /// window. Returns false if the subscription has ended or a concurrent append has already queued it. In that case
+    /// the caller must not queue it.
     pub fn hold(&mut self, subscription: u32) -> bool {
         self.subscriptions.get_mut(&subscription).is_some_and(|entry| !std::mem::replace(&mut entry.ready, true))
     }

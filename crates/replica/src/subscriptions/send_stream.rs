@@ -28,11 +28,11 @@ const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The maximum number of `pb::Data` messages in one frame. Each holds the records of one partition read.
 const MAX_PIECES: usize = 1000;
 
-/// The leader's side of one follower's stream: the follower's subscriptions, and what has to be
-/// sent for them.
+/// The leader's side of one follower's replication stream: the follower's subscriptions, and the messages queued for
+/// the follower.
 ///
-/// Partitions note here that there is something to send and wake the stream's task, which builds the frames.
-/// Records are not copied before the follower's credit and the transport have capacity for them.
+/// A partition with new records only queues its subscription and wakes the stream's task, which builds the frames. The
+/// records are read from the log only once the follower's credit and the transport have capacity for them.
 pub(crate) struct SendStream<O: StreamOwner> {
     pub follower: BrokerId,
     pub broker_epoch: BrokerEpoch,
@@ -79,8 +79,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         if state.closed {
             return false;
         }
-        // Send the high watermark in any case, because even a follower that has all records may
-        // have missed an update.
+        // Always send the high watermark, because even a follower that has all records may have missed an update.
         let partition = Arc::clone(partition);
         let accepted =
             Subscription { partition, next_offset: from, ready: true, is_behind: true, cold_reads: 0, stale: true };
@@ -105,7 +104,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
     /// Records the follower's response to a probe. Before it responds, a follower unsubscribes from all partitions for
     /// which it no longer follows this leader.
     pub fn on_probe_response(&self, probe: u64) {
-        // A probe cannot have been sent in the future, whatever the follower claims.
+        // `probe` is the probe's send time, echoed by the follower. Cap it at the current time in case the follower
+        // sends a wrong value.
         self.probed.fetch_max(probe.min(micros(self.owner.now())), Ordering::AcqRel);
     }
 
@@ -123,8 +123,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.reject_with_producers(subscription, error, log_start_offset, Bytes::new(), None);
     }
 
-    /// Rejects a follower that has to start at the log's start offset. Sends it the producer states that it
-    /// cannot read from the log.
+    /// Rejects a subscription. If the follower has to reset its log to `log_start_offset`, `producers` carries the
+    /// producer states that it cannot rebuild from the remaining records.
     pub fn reject_with_producers(
         &self,
         subscription: u32,
@@ -158,7 +158,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.waker.wake();
     }
 
-    /// Ends a subscription without a response: the follower knows that it is over.
+    /// Ends a subscription without sending a response. Use it when the follower has already ended or replaced the
+    /// subscription.
     pub fn forget(&self, subscription: u32) {
         self.state.lock().forget(subscription);
     }
@@ -190,13 +191,14 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.appended.swap(false, Ordering::Relaxed)
     }
 
-    /// Notes an append on another stream of the same follower.
+    /// Tells the catch-up window that another stream of the same follower had an append, so that this stream keeps
+    /// limiting its catch-up traffic.
     pub fn appended_elsewhere(&self) {
         self.state.lock().catch_up.on_append(0, false);
     }
 
-    /// Passes an ack to its partition. The ack frees space in the catch-up window, and may bring the follower
-    /// so close to the log end that commits wait for it from now on.
+    /// Passes an ack to its partition, and frees the acked bytes in the catch-up window. If commits now wait for this
+    /// follower, exempts the subscription from that window.
     pub fn on_ack(&self, ack: &pb::Ack) {
         let subscription = ack.subscription;
         let Some(partition) = self.partition(subscription) else { return };
@@ -232,8 +234,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Sends high watermarks that the followers do not know yet, and checks waiting subscriptions
-    /// again.
+    /// Sends the high watermarks that the follower does not know yet, and requeues the subscriptions that wait for a
+    /// quota or the catch-up window.
     pub fn tick(&self) {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
@@ -252,8 +254,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Makes the next tick recheck all subscriptions that wait for the catch-up window. One of
-    /// their partitions may now have too few in-sync replicas, so its catch-up must not be delayed.
+    /// Makes the next tick recheck all subscriptions that wait for the catch-up window. Call it when a partition has
+    /// too few in-sync replicas, because that partition's catch-up must not be delayed.
     pub fn check_waiting(&self) {
         self.state.lock().catch_up.check_all();
     }
@@ -264,8 +266,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.state.lock().allowances.insert(subscription, 0);
     }
 
-    /// Sets the bytes that the follower's quota allows now; `None` if a subscription is no longer
-    /// throttled.
+    /// Applies the follower's quota allowances: how many bytes may be sent for each throttled subscription. An
+    /// allowance of `None` lifts the throttle.
     pub fn allow(&self, allowances: Vec<pb::Allowance>) {
         if allowances.is_empty() {
             return;
@@ -285,7 +287,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     pub fn add_credit(&self, bytes: u32) {
         let mut state = self.state.lock();
-        // The credit is capped, whatever the follower sends.
+        // Cap the credit, so that a faulty follower cannot make it overflow.
         state.credit = (state.credit + i64::from(bytes)).min(i64::from(u32::MAX));
         let blocked = !state.ready.is_empty() || state.catch_up.has_waiting();
         drop(state);
@@ -308,7 +310,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
 
     /// The next frame, once there is something to send; `None` when the stream is closed.
     pub fn poll_frame(self: &Arc<Self>, cx: &mut Context<'_>, frame_bytes: usize) -> Poll<Option<pb::LeaderFrame>> {
-        // The waker is registered first, so that whatever arrives while the frame is built wakes the task again.
+        // Register the waker before building the frame, so that work queued in the meantime wakes the task again.
         self.waker.register(cx.waker());
         let mut frame = pb::LeaderFrame::default();
         if !self.take_responses(&mut frame) {

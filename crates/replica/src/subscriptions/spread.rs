@@ -23,8 +23,9 @@ pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usi
         .clamp(1, node::MAX_REPLICA_FETCHERS)
 }
 
-/// Lowers the streams to each leader as the cluster grows, because the streams of many leaders already keep all
-/// threads busy. The result changes only when the number of leaders doubles, since a change reopens all streams.
+/// Returns the number of streams to each leader, which falls as the cluster grows: with many leaders, fewer streams per
+/// leader keep all threads busy. The result changes only when the number of leaders doubles, because each change
+/// reopens all streams.
 fn scale(fetchers: usize, brokers: usize) -> usize {
     let leaders = brokers.saturating_sub(1).next_power_of_two();
     (fetchers * MAX_UNSCALED_LEADERS).div_ceil(leaders).min(fetchers)
@@ -32,9 +33,9 @@ fn scale(fetchers: usize, brokers: usize) -> usize {
 
 /// The index of a partition's stream.
 ///
-/// The result depends only on the arguments, because a leader rejects a subscription that moves to an
-/// older stream. The partition number modulo `streams` would be uneven: with three brokers, one leader
-/// has every third partition. Multiples of the golden ratio are evenly spaced for such sequences, too.
+/// The result has to be deterministic, because a leader rejects a subscription that moves to an older stream. The
+/// partition number modulo `streams` would be uneven: with three brokers, a leader has every third partition. Fibonacci
+/// hashing spreads such sequences evenly.
 pub(crate) fn stream_of(at: TopicIdPartition, streams: usize) -> usize {
     let [.., a, b, c, d] = at.topic_id.0.0;
     let position = u32::from_be_bytes([a, b, c, d]).wrapping_add_signed(at.partition).wrapping_mul(GOLDEN_STEP);

@@ -1,4 +1,4 @@
-//! Limits that apply to several streams together.
+//! Tests the quota and catch-up limits that span several replication streams.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -97,7 +97,7 @@ impl StreamedReplica for EndlessBacklog {
     fn on_stream_broken(self: &Arc<Self>, _: SubscriptionKey, _: Option<MonotonicTime>) {}
 }
 
-/// Plays a leader that sends all that it is allowed. Returns that number of bytes.
+/// Acts as a leader that sends the stream's whole quota allowance. Returns the number of bytes sent.
 fn use_allowance(stream: &Arc<FetchStream<Broker>>) -> usize {
     let mut bytes = 0;
     while let Poll::Ready(Some(frame)) = stream.poll_frame(0, &mut Context::from_waker(Waker::noop())) {

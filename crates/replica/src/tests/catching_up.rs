@@ -1,4 +1,4 @@
-//! What a leader sends to a follower that is behind. The tests play that follower.
+//! Tests how a leader limits catch-up traffic. Each test acts as the lagging follower.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -35,7 +35,8 @@ impl Wake for Woken {
 }
 
 impl Follower {
-    /// Broker 3, which has missed all records, subscribes at broker 1. Each frame has one batch.
+    /// Starts a cluster in which broker 3 has missed all records, and subscribes to broker 1 as broker 3. The frame
+    /// size fits one batch.
     fn behind(min_insync_replicas: u32) -> (Cluster, Follower) {
         let mut cluster = Cluster::configured(3, min_insync_replicas, |config| {
             (config.frame_bytes, config.catch_up_bytes) = (1000, BATCHES_IN_WINDOW as usize * 1000);
@@ -66,7 +67,7 @@ impl Follower {
         (cluster, Follower { frames: connection.frames(), connection, log_end_offset: 0, woken })
     }
 
-    /// Takes all that the leader sends now, and returns the number of batches.
+    /// Receives all frames that the leader has ready, and returns the number of batches in them.
     fn receive(&mut self) -> Offset {
         if !self.woken.0.swap(false, Ordering::SeqCst) {
             return 0;

@@ -1,4 +1,4 @@
-//! What checkpoints cost, and what they guarantee after a power cut.
+//! Tests the I/O cost of checkpoints, and their guarantees after a power failure.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use super::moving_directories::broker::{A, Broker, create_topic};
 use crate::partition::Partition;
 use crate::{Acks, AppendOrigin};
 
-/// Enough topics for the checkpoint files to get change logs.
+/// A topic count at which checkpoints are appended to `.changes` files instead of rewriting the checkpoint files.
 const MANY: u128 = 30;
 const NEW: u128 = 9_999;
 
@@ -55,7 +55,7 @@ fn set_level(broker: &mut Broker, level: i16) {
     broker.change(|image| image.replay_record(&record));
 }
 
-/// An idle broker whose topics have the offsets 2..5.
+/// Starts an idle broker with `topics` topics, each with log start offset 2 and log end offset 5.
 fn with_topics(topics: u128) -> Broker {
     let mut broker = Broker::start();
     set_level(&mut broker, 4);
@@ -147,7 +147,7 @@ fn no_power_cut_undoes_a_deletion_or_gives_old_offsets_to_a_recreated_topic() {
         let is_appended = manager.append(topic(NEW), batch(&["a"; 3]), Acks::All, AppendOrigin::Client).is_ok();
         run_ticks(&mut broker, 3);
         let is_acked = is_appended && manager.partition_state(topic(NEW)).unwrap().high_watermark == 3;
-        // This makes the removal of `recovery-point-cap` durable.
+        // Sync the replica's files, so that the deletion of its `recovery-point-cap` file survives the power cut.
         manager.partition(topic(NEW)).inspect(|replica| replica.sync_files());
         let has_happened = broker.fs.disarm();
         broker.reopen(true);

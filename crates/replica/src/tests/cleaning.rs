@@ -113,7 +113,8 @@ fn every_replica_compacts_its_log_while_consumers_read() {
     assert_eq!(left, newest(89));
     assert!(count < 15 * KEYS, "{count} records");
 
-    // The compacted offset in the checkpoint survives a kill, and a new replica gets all keys.
+    // Broker 2 is killed and restarts from its checkpointed compacted offset. Broker 3 restarts with an empty replica.
+    // Both must end up with all keys.
     await_condition("the checkpoint is written", || {
         std::fs::read_to_string(cluster.path(2).join("cleaner-offset-checkpoint"))
             .is_ok_and(|text| text.contains("orders 0 "))
@@ -130,10 +131,10 @@ fn every_replica_compacts_its_log_while_consumers_read() {
     });
     for leader in [2, 3] {
         cluster.controller.elect(leader, &[1, 2, 3]);
-        // A new leader learns how far its predecessor had committed once its followers respond.
+        // Wait, because a new leader's high watermark catches up only after its followers have responded.
         await_condition("consumers can read all keys from the new leader", || table(&cluster, leader).0 == newest(89));
     }
-    // Without compaction the gaps stay, and a new replica accepts them.
+    // After compaction is disabled, the log still has offset gaps. A new replica must accept them.
     set_policy(&cluster, "delete");
     cluster.kill(1);
     cluster.controller.fence(&[1]);
@@ -149,7 +150,8 @@ fn a_topic_that_is_not_compacted_stays_as_it_is() {
     let cluster = compacted(1);
     set_policy(&cluster, "delete");
     fill(&cluster, 1, 0..30);
-    // Compacting again afterwards shows that the cleaner was running.
+    // Enable compaction afterwards, to show that the cleaner was running and skipped the topic only because of its
+    // policy.
     let before = table(&cluster, 1).1;
     set_policy(&cluster, "compact");
     fill(&cluster, 1, 30..31);
@@ -186,8 +188,8 @@ fn the_number_of_cleaner_threads_can_change() {
     await_condition("a thread that was ended is started again", || count() < before + 30 * KEYS);
 }
 
-/// If the disk is full when a compacted segment should replace others, the segment is discarded and
-/// created again.
+/// If the disk is full when a compacted segment is about to replace the original segments, the compacted segment is
+/// discarded. A later compaction creates it again.
 #[test]
 fn a_compaction_on_a_full_disk_is_tried_again() {
     let disk = MemoryFs::new();
@@ -204,8 +206,8 @@ fn a_compaction_on_a_full_disk_is_tried_again() {
         cleaner.choose(inner).map(|run| cleaner.ended(&run, &Ok(()))).is_some()
     });
     let before = table(&cluster, 1);
-    // After 3 steps a group is written and has to be announced; after 5 it is synced and has to be
-    // swapped in.
+    // Fill the disk at two points of the compaction. After 3 steps, the compacted segment is written, and
+    // `Log::announce_swap` is next. After 5 steps, it is synced, and `Log::swap` is next.
     for steps_before in [3, 5] {
         let mut run = choose();
         for _ in 0..steps_before {

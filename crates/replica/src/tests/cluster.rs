@@ -31,7 +31,7 @@ use crate::{
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Decides like the real controller, one change at a time, and publishes to all brokers immediately.
+/// A minimal controller. It applies one change at a time, and publishes each change to all brokers immediately.
 #[derive(Default)]
 pub struct Controller {
     state: Mutex<ControllerState>,
@@ -124,8 +124,8 @@ impl Controller {
             return reject(ErrorCode::None);
         }
         if let Some(intact) = change.intact_replica {
-            // If the intact replica is the current leader, the sender is a follower that asks to leave the ISR. Those
-            // tests have no third replica, so only the leader remains.
+            // If the intact replica is the current leader, the sender is a follower that asks to leave the ISR. The
+            // tests that do this have only two replicas, so only the leader remains in the ISR.
             let isr = if current.leader == Some(intact) { vec![intact] } else { current.isr };
             self.elect(intact.0, &Vec::from_iter(isr.iter().map(|id| id.0)));
             return reject(ErrorCode::None);
@@ -176,7 +176,7 @@ impl ControllerLink for Link {
     }
 }
 
-/// A running broker, as far as its replicas are concerned.
+/// The parts of a running broker that the tests need: its replica manager and its runtime.
 pub struct Node {
     pub manager: ReplicaManager,
     runtime: Runtime,
@@ -186,7 +186,7 @@ pub struct Cluster {
     pub controller: Arc<Controller>,
     pub nodes: BTreeMap<i32, Node>,
     directory: tempfile::TempDir,
-    /// The file systems of brokers that do not use the real one.
+    /// The file system of each broker that does not use `RealFs`.
     pub file_systems: BTreeMap<i32, Arc<dyn FileSystem>>,
     /// The file systems of second log directories, for brokers that have one.
     pub second_directories: BTreeMap<i32, Arc<dyn FileSystem>>,
@@ -212,7 +212,7 @@ impl Cluster {
         Cluster::on(brokers, min_insync_replicas, BTreeMap::new(), configure)
     }
 
-    /// Starts some brokers on file systems of their own.
+    /// Like `configured`, but the brokers listed in `file_systems` use those file systems instead of the real one.
     pub fn on(
         brokers: i32,
         min_insync_replicas: u32,
@@ -258,12 +258,12 @@ impl Cluster {
     }
 
     pub fn path(&self, id: i32) -> PathBuf {
-        // A file system in memory has no temporary directory.
+        // An in-memory file system does not contain the temporary directory, so use its root.
         let above = if self.file_systems.contains_key(&id) { Path::new("/") } else { self.directory.path() };
         above.join(id.to_string())
     }
 
-    /// Opens a broker's replicas. It gets no metadata.
+    /// Opens a broker's replicas, without registering the broker or publishing any metadata to it.
     pub fn open(&self, id: i32) -> Node {
         let mut directories = vec![formatted(self.file_system(id), self.path(id), id, directory_id(id, false))];
         if let Some(second) = self.second_directories.get(&id) {
@@ -280,7 +280,7 @@ impl Cluster {
         Node { manager, runtime }
     }
 
-    /// Starts a broker for the first time or again, registers and unfences it.
+    /// Starts or restarts a broker, then registers and unfences it.
     pub fn boot(&mut self, id: i32) {
         let Node { manager, runtime } = self.open(id);
         let directories = 1 + usize::from(self.second_directories.contains_key(&id));
@@ -311,7 +311,7 @@ impl Cluster {
         self.nodes.insert(id, Node { manager, runtime });
     }
 
-    /// Ends a broker as SIGKILL does: nothing is written, and its connections break.
+    /// Kills a broker as SIGKILL would: it writes nothing more, and its connections break.
     pub fn kill(&mut self, id: i32) {
         let node = self.nodes.remove(&id).expect("it runs");
         self.controller.state.lock().managers.remove(&BrokerId(id));
@@ -437,7 +437,7 @@ pub fn now_ms() -> i64 {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_millis() as i64
 }
 
-/// Waits until a condition holds. The deadline only ends a test that has failed.
+/// Waits until `condition` holds. Panics after a timeout that only a failing test should reach.
 pub fn await_condition(what: &str, condition: impl Fn() -> bool) {
     let until = Instant::now() + 3 * WAIT_TIMEOUT;
     while !condition() {
@@ -468,7 +468,7 @@ pub fn registration(id: i32, broker_epoch: BrokerEpoch, port: u16) -> BrokerRegi
     }
 }
 
-/// Authenticates the request as coming from a node, as a listener does.
+/// Marks the request as authenticated by a cluster node, as the inter-broker listener would.
 fn as_node(mut request: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
     request.extensions_mut().insert(Caller::NODE);
     Ok(request)

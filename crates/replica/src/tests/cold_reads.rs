@@ -1,4 +1,4 @@
-//! Reads that have to wait for the disk do not block threads that serve others.
+//! Tests that reads which wait for the disk do not block the threads that serve other requests.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,14 +11,15 @@ use raftsman_types::BrokerId;
 use super::cluster::{AT, Cluster, await_condition};
 use crate::{Acks, FetchRead, Isolation};
 
-/// Starts brokers, the first with a disk in memory.
+/// Starts a cluster in which broker 1 uses the returned in-memory file system.
 fn with_memory(brokers: i32) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(1, Arc::new(memory.clone()) as _)].into();
     (Cluster::on(brokers, 1, file_systems, |_| {}), memory)
 }
 
-/// Restarts the first broker, so that neither it nor the system has its log in memory.
+/// Restarts broker 1 and empties the simulated page cache, so that its log has to be read from disk. `tells` is whether
+/// the file system supports non-blocking reads.
 fn restart_cold(cluster: &mut Cluster, memory: &MemoryFs, tells: bool) {
     cluster.kill(1);
     cluster.boot(1);
@@ -26,7 +27,7 @@ fn restart_cold(cluster: &mut Cluster, memory: &MemoryFs, tells: bool) {
     memory.make_cold(tells);
 }
 
-/// The only thread that runs a broker's tasks.
+/// Returns the id of the only worker thread of broker 1's runtime.
 fn worker(cluster: &Cluster) -> ThreadId {
     cluster.block_on(1, async { tokio::spawn(async { std::thread::current().id() }).await.unwrap() })
 }
@@ -60,7 +61,7 @@ fn a_fetch_waits_for_the_disk_on_another_thread() {
 
 #[test]
 fn a_timestamp_lookup_waits_for_the_disk_on_another_thread() {
-    // The largest timestamp, an early one, and one that no record reaches.
+    // Look up the largest timestamp (-3), a timestamp before all records, and a timestamp after all records.
     for (timestamp, is_found) in [(-3, true), (0, true), (i64::MAX, false)] {
         for tells in [true, false] {
             let (mut cluster, memory) = with_memory(1);

@@ -10,7 +10,7 @@ use crate::{Acks, AppendOrigin, ConsumerLag};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Ten records with this age.
+/// Returns a batch of ten records whose timestamps are `age` in the past.
 fn batch(age: Duration) -> Bytes {
     let written = SystemTime::now().duration_since(UNIX_EPOCH).unwrap() - age;
     let mut builder = BatchBuilder::new(Compression::None);
@@ -24,7 +24,8 @@ fn consumer_lag(cluster: &Cluster, broker: i32, offset: i64) -> Option<ConsumerL
     cluster.block_on(broker, cluster.manager(broker).consumer_lag(vec![(AT, offset)]))[0]
 }
 
-/// Waits until a broker knows how many records there are from an offset on, and their age in hours.
+/// Waits until `broker` reports the `expected` lag for a consumer at `offset`: the number of unread records, and the
+/// age of the oldest one in hours.
 fn await_unread(cluster: &Cluster, broker: i32, offset: i64, expected: (i64, u64)) {
     await_condition(&format!("broker {broker} knows what is behind offset {offset}"), || {
         let lag = consumer_lag(cluster, broker, offset);
@@ -56,7 +57,7 @@ fn every_broker_can_tell_what_a_consumer_has_not_read() {
     let unknown = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: 0 };
     assert_eq!(cluster.block_on(1, cluster.manager(1).consumer_lag(vec![(unknown, 0)])), [None]);
 
-    // After a restart no record is in memory: its time comes from the log's file.
+    // After a restart no records are in memory, so the timestamp for the lag's age has to be read from the log file.
     cluster.stop(1);
     cluster.boot(1);
     cluster.controller.elect(1, &[1]);
@@ -97,7 +98,7 @@ fn traffic_is_counted_by_topic_and_outlives_its_replicas() {
     let numbers = [&counted.bytes_in, &counted.records_in, &counted.bytes_out, &counted.failed_writes].map(|c| c.get());
     assert_eq!((&*name, numbers), ("orders", [size as u64, 10, 7, 1]));
     drop(counted);
-    // The topic still exists, so its counters must not fall.
+    // Reassign the replica to another broker. The topic still exists, so broker 1 must keep its traffic counters.
     cluster.controller.change_partition(|partition| partition.replicas = ids(&[2]));
     assert!(cluster.manager(1).measure().is_empty());
     assert_eq!(traffic().len(), 1);

@@ -1,4 +1,4 @@
-//! The replica of a deleted topic is kept, and later undeleted or removed permanently.
+//! Tests that a deleted topic's replica is kept until the topic is undeleted or removed permanently.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -47,7 +47,7 @@ fn lost(broker: &Broker) -> Vec<TopicIdPartition> {
     broker.replicas.manager().lost_replicas().into_iter().map(|(at, _)| at).collect()
 }
 
-/// A broker whose first record is deleted, and whose last ones are only in the journal.
+/// Starts a broker with seven records. The first is deleted, and the last few are only in the journal.
 fn with_records() -> Broker {
     let mut broker = Broker::start();
     (0..7).for_each(|n| broker.produce(&n.to_string()));
@@ -84,8 +84,8 @@ fn every_record_comes_back_whenever_the_power_fails() {
 fn every_record_comes_back_after_a_power_cut_at_each_step_of_delete_and_undelete() {
     for skip in 0.. {
         let mut broker = with_records();
-        // The topic will be undeleted as "other". Until then that name belongs to a topic with a longer log and a
-        // higher log start offset.
+        // The topic "orders" will be undeleted under the name "other". First give that name to another topic with a
+        // longer log and a higher log start offset.
         broker.change(|image| create_topic(image, OTHER, "other", A));
         broker.settle();
         broker.replicas.manager().append(OTHER, batch(&["x"; 20]), Acks::All, AppendOrigin::Client).unwrap();
@@ -274,8 +274,8 @@ fn a_full_disk_at_startup_does_not_cost_a_topic_that_was_undeleted_meanwhile() {
     assert_eq!(broker.values(), records);
 }
 
-/// The rollback hides the kept replicas instead of removing them, because the topic may have been undeleted while the
-/// broker was down.
+/// The rollback moves the replicas of deleted topics into a directory that Kafka ignores. It does not remove them,
+/// because the topic may have been undeleted while the broker was down.
 #[test]
 fn a_rollback_to_kafka_hides_kept_replicas() {
     let mut broker = with_records();

@@ -1,4 +1,4 @@
-//! DeleteRecords (KIP-107) deletes on all replicas, permanently, and no more than requested.
+//! Tests that DeleteRecords (KIP-107) deletes exactly the requested records, durably and on all replicas.
 
 use std::sync::Arc;
 use std::task::Poll;
@@ -47,7 +47,7 @@ fn a_deletion_gets_a_response_when_it_would_survive_crashes_of_all_replicas() {
         assert_eq!(cluster.state(id).log_start_offset, 4, "broker {id}");
     }
     cluster.controller.elect(2, &[1, 2, 3]);
-    // Deleted records stay deleted, and deleting fewer is not an error.
+    // A request for an offset below the log start offset succeeds, and does not bring records back.
     assert_eq!(delete(&cluster, 2, 2, WAIT_TIMEOUT), Ok(4));
     assert_eq!(delete(&cluster, 2, 4, WAIT_TIMEOUT), Ok(4));
     cluster.produce(2, Acks::All, &["new"]).unwrap();
@@ -102,7 +102,7 @@ fn a_silent_follower_delays_a_deletion_until_it_is_fenced() {
     assert_eq!(cluster.manager(1).delete_records(AT, 6), Err(DeleteRecordsError::NotLeaderOrFollower));
     fill(&cluster, 2, 1);
     assert_eq!(delete(&cluster, 2, 7, WAIT_TIMEOUT), Ok(7));
-    // The broker returns with an earlier log start than its leader's.
+    // Broker 3 restarts with a lower log start offset than its leader.
     cluster.boot(3);
     await_condition("the third one has followed", || cluster.state(3).log_start_offset == 7);
     assert_eq!(delete(&cluster, 2, 7, WAIT_TIMEOUT), Ok(7));
@@ -189,7 +189,7 @@ fn a_tail_of_an_epoch_that_its_leader_has_deleted_is_not_kept() {
     let mut cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     cluster.kill(2);
-    // Broker 2 is still in the ISR, so none of this is committed.
+    // Broker 2 is down but still in the ISR, so the next two appends are not committed.
     append_first(&cluster, 1);
     cluster.produce(1, Acks::Leader, &["lost"]).unwrap();
     cluster.kill(1);

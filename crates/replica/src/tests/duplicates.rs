@@ -1,4 +1,5 @@
-//! A disk returns with a replica that was created again on another disk.
+//! Tests a broker that finds a replica in two log directories, because a disk was reattached after the replica had been
+//! recreated on another disk.
 
 use std::path::Path;
 
@@ -8,7 +9,8 @@ use super::cluster::AT;
 use super::moving_directories::broker::{B, Broker, PATHS};
 use super::stale_metadata::{broker_with_old_records, clean_up};
 
-/// Runs the broker with a new, empty replica in its second directory, and then with both.
+/// Hides the replica in the first log directory, and restarts the broker with an empty replica in the second. Runs
+/// `meanwhile`, then restores the hidden replica and restarts the broker with both copies.
 fn with_second_copy(broker: &mut Broker, meanwhile: impl FnOnce(&mut Broker)) {
     let (replica, hidden) = (Path::new("/a/orders-0"), Path::new("/hidden"));
     let led = (**broker.image.partition(AT).unwrap()).clone();

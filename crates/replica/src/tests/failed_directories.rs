@@ -1,4 +1,4 @@
-//! Startup of a broker with a failed log directory, or with replicas missing in one that works.
+//! Tests the startup of a broker that has a failed log directory, or has lost replicas from a working one.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ struct Rig {
 struct Node(ReplicaManager);
 
 impl Rig {
-    /// Sets up replicas of these partitions on the broker, recorded in these directories.
+    /// Creates metadata that assigns each partition to broker 1, in the given log directory.
     fn new(partitions: &[(i32, DirectoryId)]) -> Rig {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let image = MetadataImage { version: 1, cluster_id: Some("test".into()), ..MetadataImage::default() };
@@ -89,7 +89,7 @@ impl Rig {
         files
     }
 
-    /// Opens the named directories. The others are unusable.
+    /// Opens the log directories in `names` ("a" or "b"). A directory that is not named is configured as unusable.
     fn open(&self, names: &[&str]) -> Result<ReplicaManager, OpenError> {
         let all = [("a", A), ("b", B)];
         let (open, unusable): (Vec<_>, Vec<_>) = all.into_iter().partition(|(name, _)| names.contains(name));
@@ -108,8 +108,8 @@ impl Rig {
         let missing = node.0.missing();
         assert_eq!(node.0.has_missing(), missing != MissingReplicas::default());
         if node.0.has_missing() {
-            // The controller accepts that the replicas are missing. For replicas that were never
-            // created, it elects the last leader again.
+            // Act as the controller: remove the broker as leader of the missing replicas when it registers again.
+            // Afterwards, elect it again for the replicas that were never created.
             let before = self.image.clone();
             for at in missing.gone.iter().chain(&missing.unconfirmed) {
                 assert_eq!(node.append(at.partition), Err(AppendError::NotLeaderOrFollower));
@@ -123,7 +123,8 @@ impl Rig {
         node
     }
 
-    /// Elects the broker as leader, or removes the leader.
+    /// Makes the broker the partition's leader in the image, or leaves the partition without a leader if `leads` is
+    /// false.
     fn lead(&mut self, partition: i32, leads: bool) {
         let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();
         let mut state = (**topic.partition(partition).unwrap()).clone();
@@ -141,7 +142,7 @@ impl Rig {
         node.publish(&before, &self.image);
     }
 
-    /// Starts the broker and checks that it finds this replica missing.
+    /// Starts the broker and checks that it reports the replica of `partition` as lost.
     fn start_and_miss(&mut self, partition: i32) -> Node {
         let probe = Node(self.open(&["a", "b"]).unwrap());
         probe.0.on_registered(self.register());
@@ -196,7 +197,7 @@ fn has(directory: &Path, partition: i32) -> bool {
 
 #[test]
 fn a_replica_that_may_be_in_a_failed_directory_is_not_created_again() {
-    // Partition 1 has no directory yet and goes to the one with the fewest replicas.
+    // The metadata names no log directory for partition 1, so it is created in the directory with the fewest replicas.
     let mut rig = Rig::new(&[(0, A), (1, DirectoryId::ZERO), (2, B)]);
     let (a, b) = (rig.path("a"), rig.path("b"));
     let node = rig.start(&["a", "b"]);
@@ -225,7 +226,7 @@ fn a_replica_that_may_be_in_a_failed_directory_is_not_created_again() {
     node.publish(&before, &rig.image);
     assert!(has(&a, 3));
     assert_eq!(node.append(3), Ok(0));
-    // Registering the same process again does not reveal anything about the failed directory.
+    // Registering again without a restart changes nothing: partition 1 stays offline, and partition 3 stays online.
     let before = rig.image.clone();
     node.0.on_registered(rig.register());
     node.publish(&before, &rig.image);
@@ -277,7 +278,7 @@ fn an_unreadable_directory_is_offline_and_prevents_the_start_if_it_is_the_only_o
     assert!(error.contains("recovery-point-offset-checkpoint") && !error.contains('\n'), "{error}");
 }
 
-/// A stopped broker with one record in each of its replicas.
+/// Returns a stopped broker with one record in each of its two replicas.
 fn with_records() -> Rig {
     let mut rig = Rig::new(&[(0, A), (1, B)]);
     let node = rig.start(&["a", "b"]);
@@ -292,14 +293,14 @@ fn a_lost_replica_is_not_created_again_while_the_metadata_counts_on_it() {
     std::fs::remove_dir_all(rig.path("a").join("orders-0")).unwrap();
     let node = rig.start_and_miss(0);
     assert_eq!((node.append(0), node.append(1)), (Err(AppendError::NotLeaderOrFollower), Ok(1)));
-    // An administrator has accepted the loss.
+    // Elect the empty replica, as an administrator would to accept the data loss.
     rig.elect(&node, 0);
     assert_eq!(node.append(0), Ok(0));
     assert!(node.0.shutdown());
 }
 
-/// If a process ends before it has told the controller, the next one still finds the replica
-/// missing.
+/// If the broker stops before it has reported a lost replica to the controller, it must detect the loss again at the
+/// next startup.
 #[test]
 fn a_lost_replica_is_still_found_missing_after_another_start() {
     let mut rig = with_records();

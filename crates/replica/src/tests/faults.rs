@@ -12,11 +12,11 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode, Uuid};
 use super::cluster::{AT, Cluster, await_condition, batch};
 use crate::{Acks, AppendError, AppendOrigin, DeleteRecordsError, FetchError, Isolation, ReplicaConfig, ReplicaRole};
 
-/// Starts brokers, the first with a disk in memory.
+/// Starts a cluster in which broker 1 uses the returned in-memory file system.
 fn with_memory(brokers: i32, min_insync_replicas: u32) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(1, Arc::new(memory.clone()) as _)].into();
-    // No checkpoints, so that the only writes are those that a test causes.
+    // Disable periodic checkpoints, so that the only writes are those that a test causes.
     let configure = |config: &mut ReplicaConfig| config.checkpoint_interval = Duration::from_secs(3600);
     (Cluster::on(brokers, min_insync_replicas, file_systems, configure), memory)
 }
@@ -128,7 +128,8 @@ fn a_replica_corrupt_below_the_flushed_offset_is_reported_and_copied_again() {
     cluster.controller.fence(&[2]);
     let segment = cluster.path(2).join("orders-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&segment).unwrap();
-    // Corruption before the last batch would be repaired in place.
+    // Corrupt the last batch, because corruption in an earlier batch would be repaired in place instead of copied
+    // again.
     *bytes.last_mut().unwrap() ^= 0xff;
     std::fs::write(&segment, bytes).unwrap();
     cluster.boot(2);
@@ -174,14 +175,14 @@ fn a_corrupt_replica_that_the_isr_contains_is_not_changed() {
     assert_eq!(std::fs::read(&segment).unwrap(), bytes, "the only copy is not thrown away");
 }
 
-/// Messages as Kafka stored them before 0.11.
+/// Encodes `values` in message format v1, which Kafka used before 0.11.
 fn old_messages(values: &[&str]) -> Vec<u8> {
     let mut converter = DownConverter::new(LegacyFormat::V1, 0, 1 << 20);
     converter.push(&RecordBatch::parse(batch(values)).unwrap(), 1 << 20).unwrap();
     converter.into_bytes().to_vec()
 }
 
-/// Broker 2 has a message that was never committed, and broker 3 lacks one.
+/// Compared with the leader, broker 2 has an extra, uncommitted message, and broker 3 lacks the last message.
 #[test]
 fn replicas_with_old_messages_are_converted_and_then_agree() {
     let mut cluster = Cluster::configured(3, 1, |_| {});
@@ -220,7 +221,8 @@ fn a_replica_whose_old_messages_cannot_be_converted_is_never_deleted() {
     assert_eq!(std::fs::read(&segment).unwrap(), old);
     cluster.kill(2);
     cluster.controller.fence(&[2]);
-    // The replica is copied from its leader, which may not have the records of the old files.
+    // The replica is now copied from its leader. The old files must be kept, because the leader may not have their
+    // records.
     cluster.boot(2);
     await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
     let directories = std::fs::read_dir(cluster.path(2)).unwrap().map(|entry| entry.unwrap().path());
@@ -241,7 +243,7 @@ fn written_durability_acknowledges_records_that_the_kernel_has() {
     cluster.produce(1, Acks::All, &["b"]).unwrap();
     assert!(cluster.state(1).flushed_offset <= 1, "{:?}", cluster.state(1));
     assert_eq!(memory.changes() - before, 1, "one write, and no sync");
-    // With durability=flushed again, acknowledged records are on the disks.
+    // Removing the override restores `durability=flushed`, so acknowledged records are synced to disk.
     cluster.controller.change(|image| {
         image.configs.remove(&ConfigResource::topic("orders"));
     });

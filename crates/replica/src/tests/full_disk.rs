@@ -1,4 +1,4 @@
-//! On a full disk only writes are rejected, and they are accepted again once there is space.
+//! Tests that a full disk causes only writes to be rejected, and that writes are accepted again once there is space.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ fn cluster_with_memory_disk(broker: i32, configure: fn(&mut ReplicaConfig)) -> (
 #[test]
 fn a_leader_with_a_full_disk_rejects_only_writes() {
     let (cluster, disk) = cluster_with_memory_disk(1, |_| {});
-    // A twentieth of the disk is reserved.
+    // The broker reserves 5% of this capacity, so client writes are rejected before the disk is completely full.
     disk.set_capacity(Some(1 << 20));
     let value = "x".repeat(10_000);
     let mut written = 0;
@@ -44,7 +44,7 @@ fn a_leader_with_a_full_disk_rejects_only_writes() {
     assert_eq!(cluster.values(1).len(), written, "reads go on");
     assert_eq!(cluster.controller.offline(), [], "the directory is no broken one");
 
-    // The disk is completely full, then it gets more space.
+    // Make the disk completely full, then add space.
     disk.set_capacity(Some(0));
     assert!(matches!(cluster.produce(1, Acks::All, &["y"]), Err(AppendError::DiskFull { .. })));
     let state = manager.directory_states().remove(0);
@@ -71,7 +71,7 @@ fn a_write_to_a_full_disk_is_rejected_and_later_ones_succeed() {
 
 #[test]
 fn a_follower_with_a_full_disk_does_not_hold_back_the_high_watermark() {
-    // A long lag time, so that the follower does not leave the ISR for being slow.
+    // Use a long `replica.lag.time.max.ms`, so that the follower can leave the ISR only because of its full disk.
     let (cluster, disk) = cluster_with_memory_disk(2, |config| config.replica_lag_time_max = Duration::from_secs(3600));
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     disk.set_capacity(Some(0));
@@ -106,8 +106,8 @@ fn a_stop_on_a_full_disk_is_not_clean_and_the_directory_stays_online() {
     assert_eq!(cluster.values(1), ["a"]);
 }
 
-/// A new segment is due but the disk is full. Deleting old segments still works and frees the
-/// space.
+/// The active segment has to be rolled, but the disk is full. Retention must still delete old segments, which frees the
+/// space for the new segment.
 #[test]
 fn retention_frees_the_space_for_a_new_segment() {
     let disk = MemoryFs::new();
@@ -134,7 +134,7 @@ fn retention_frees_the_space_for_a_new_segment() {
     disk.set_capacity(Some(used));
     assert!(matches!(cluster.produce(1, Acks::Leader, &["y"]), Err(AppendError::DiskFull { .. })));
     assert_eq!(cluster.state(1).log_start_offset, 0);
-    // From now on every retention check first finds that a new segment is due.
+    // With `segment.ms=1`, every retention check tries to roll the segment before it deletes anything.
     let old = [("segment.ms", "1"), ("retention.ms", "1")];
     set(&[&small[..], &old[..]].concat());
     await_condition("records are taken again", || cluster.produce(1, Acks::Leader, &["y"]).is_ok());
@@ -142,8 +142,8 @@ fn retention_frees_the_space_for_a_new_segment() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// While there is no disk space for the marker file that precedes a truncation, the log must not be reported
-/// as truncated, and its directory must not go offline.
+/// A truncation first writes a marker file. While the disk has no space for that file, the follower must postpone the
+/// truncation, and its log directory must stay online.
 #[test]
 fn a_follower_truncates_its_log_only_when_the_disk_has_space() {
     let disk = MemoryFs::new();
@@ -179,7 +179,8 @@ fn a_follower_truncates_its_log_only_when_the_disk_has_space() {
 fn a_log_restarted_on_a_full_disk_restores_no_deleted_records() {
     let (mut cluster, disk) = cluster_with_memory_disk(2, |config| config.reserved_bytes = 0);
     cluster.controller.change(|image| {
-        // With durability=flushed the batch would wait in memory for a flush.
+        // Use `durability=written`, so that the append writes the batch immediately instead of buffering it until a
+        // flush.
         let settings = [("durability".into(), "written".into())];
         image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
     });
@@ -191,7 +192,7 @@ fn a_log_restarted_on_a_full_disk_restores_no_deleted_records() {
     disk.set_capacity(Some(1 << 40));
     disk.remove_directory(&cluster.path(2).join("orders-0")).unwrap();
     let used = (1 << 40) - disk.space(&cluster.path(2)).unwrap().free;
-    // There is space for everything except the batch.
+    // Leave enough space for the new replica's files, but not for the 200 KB batch.
     disk.set_capacity(Some(used + 20_000));
     cluster.boot(2);
     await_condition("broker 2 has tried", || cluster.manager(2).full_directories() == [cluster.path(2)]);
@@ -206,8 +207,8 @@ fn a_log_restarted_on_a_full_disk_restores_no_deleted_records() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// A batch waits in memory because its flush finds the disk full. Then the topic changes to
-/// `durability=written`.
+/// A batch stays buffered in memory because the disk is full. If the topic then changes to `durability=written`, the
+/// batch must not be committed until it has been written.
 #[test]
 fn unwritten_records_are_not_acked_as_written() {
     let disk = MemoryFs::new();
@@ -216,7 +217,7 @@ fn unwritten_records_are_not_acked_as_written() {
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     disk.set_capacity(Some(0));
     let value = "x".repeat(100_000);
-    // The last check of the disk found enough space.
+    // The append is accepted, because the broker's last free space check was before the disk became full.
     let waiting = cluster.manager(1).append(AT, batch(&[&value]), Acks::All, AppendOrigin::Client).unwrap();
     await_condition("its flush finds none", || !cluster.manager(1).full_directories().is_empty());
     cluster.controller.change(|image| {
@@ -227,12 +228,13 @@ fn unwritten_records_are_not_acked_as_written() {
     disk.set_capacity(None);
     cluster.committed(1, waiting, Duration::from_secs(60)).unwrap();
     assert_eq!(cluster.values(1), ["a", &value]);
-    // From now on acks are for written records, as the topic says.
+    // The buffered batch is written, so the leader has now switched to `durability=written`.
     cluster.produce(1, Acks::All, &["b"]).unwrap();
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// A follower's batch waits in memory when the topic changes to `durability=written`, and no periodic flush is due.
+/// A follower has a batch buffered in memory when the topic changes to `durability=written`. The follower must keep
+/// retrying the write, even though no periodic flush is due.
 #[test]
 fn a_follower_retries_the_write_of_buffered_records() {
     let (cluster, disk) = cluster_with_memory_disk(2, |config| {

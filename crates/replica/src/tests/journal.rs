@@ -1,4 +1,5 @@
-//! Records that are only in the journal, when their replica crashes, moves or is deleted.
+//! Tests what happens to records that are only in the journal when the broker crashes, or their replica is moved or
+//! deleted.
 
 use std::path::Path;
 
@@ -19,7 +20,7 @@ fn has_journal(broker: &Broker) -> bool {
     broker.fs.list(Path::new("/a")).unwrap().iter().any(|entry| entry.name.starts_with("raftsman-journal-"))
 }
 
-/// A broker whose last two records are not in the segment.
+/// Starts a broker whose last two records are only in the journal, not yet in the segment file.
 fn journalled() -> Broker {
     let mut broker = Broker::start();
     for i in 0..5 {
@@ -60,7 +61,8 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
         for skip in 0..4 {
             let mut broker = journalled();
             broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
-            // Runs until the journal rotation has ended, but not until its retry.
+            // Run long enough for one journal rotation to hit the fault, but not long enough for the rotation to be
+            // retried.
             (0..9).for_each(|_| broker.settle());
             assert!(broker.fs.disarm());
             broker.restart(true);
@@ -106,7 +108,7 @@ fn a_stray_has_its_journalled_records() {
     let mut broker = journalled();
     let before = segment_bytes(&broker);
     let segment = broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap();
-    // Another topic takes the topic's name.
+    // Create another topic with the same name, so that the old replica is renamed as a stray.
     let other = TopicIdPartition { topic_id: TopicId(Uuid([99; 16])), partition: 0 };
     broker.change(|image| create_topic(image, other, "orders", A));
     assert!(segment.length().unwrap() > before);
@@ -123,7 +125,7 @@ fn a_new_replica_does_not_get_the_records_of_an_earlier_one() {
         partition.leader_epoch = partition.leader_epoch.next();
     });
     broker.acked.clear();
-    // The new replica's first record is so long that the old journal entries would overwrite a part of it.
+    // Write a long record, so that replaying the old replica's journal entries would overwrite part of it.
     broker.produce(&"new".repeat(1000));
     broker.restart(true);
     broker.check("created again", "/a");

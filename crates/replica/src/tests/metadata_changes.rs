@@ -1,4 +1,4 @@
-//! What a change of the metadata costs the replicas, and what they log about it.
+//! Tests how much work a metadata change causes for the replicas, and what the broker logs about it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ fn at(partition: i32) -> TopicIdPartition {
     TopicIdPartition { topic_id: MANY, partition }
 }
 
-/// Broker 1, which leads the partitions of the topic `many`. Broker 2 is in sync with them.
+/// Starts broker 1 as the leader of all partitions of the topic `many`, with broker 2 in each ISR.
 fn leader_of_many(directory: DirectoryId) -> Broker {
     let mut broker = Broker::start();
     broker.change(|image| {
@@ -65,7 +65,7 @@ fn set(broker: &mut Broker, resource: ConfigResource, key: &str, value: &str) {
     broker.change(|image| image.replay_record(&record));
 }
 
-/// The lines that are logged a second later.
+/// Advances the clock by a second, and returns the incident log lines that are due.
 fn lines(broker: &Broker) -> Vec<String> {
     broker.clock.0.fetch_add(1000, Ordering::Relaxed);
     let core = broker.replicas.manager().core();
@@ -79,7 +79,8 @@ fn directories_in(broker: &Broker, path: &str) -> usize {
 #[test]
 fn leaderships_are_given_up_and_taken_over_without_touching_a_file() {
     let mut broker = leader_of_many(A);
-    // This flushes the files that were written when the logs were created.
+    // A first election flushes the files that were written when the logs were created, so that they are not counted
+    // below.
     elect(&mut broker, 1);
     let before = broker.fs.changes();
     elect(&mut broker, 2);
@@ -140,7 +141,7 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
     let set_state = |image: &mut MetadataImage, state| {
         Arc::make_mut(image.brokers.get_mut(&BrokerId(2)).unwrap()).state = state;
     };
-    // The controller changes the broker's state in the last entry.
+    // The controller removes broker 2 from the ISRs over two metadata entries, and fences it only in the second.
     broker.change(|image| change_each(image, 0..50, |state| state.isr = ids(&[1])));
     broker.change(|image| {
         change_each(image, 50..PARTITIONS, |state| state.isr = ids(&[1]));
@@ -178,7 +179,7 @@ fn a_leader_whose_log_has_a_higher_epoch_asks_for_one_until_it_has_it() {
     let mut broker = Broker::start();
     broker.change_partition(|state| state.leader_epoch = LeaderEpoch(7));
     broker.produce("a");
-    // The metadata goes back, as after a restored backup.
+    // Lower the leader epoch in the metadata, as a restore from a backup would.
     broker.change_partition(|state| state.leader_epoch = LeaderEpoch(1));
     broker.restart(false);
     for _ in 0..2 {

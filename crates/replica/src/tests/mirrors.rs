@@ -31,7 +31,7 @@ fn change(cluster: &Cluster, change: &MirrorChange) {
     leader.change_mirror(AT, leader.mirror_log(AT).unwrap(), change).unwrap();
 }
 
-/// Appends a record from 1970.
+/// Mirrors one record at `offset`. Its timestamp is from 1970, so time-based retention would delete it.
 fn append(cluster: &Cluster, offset: Offset) {
     let mut batch = BatchBuilder::new(Compression::None);
     batch.append(1, None, Some(b"copied"), &[]);

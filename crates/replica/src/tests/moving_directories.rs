@@ -1,4 +1,4 @@
-//! A replica moves to another log directory, step by step.
+//! Tests the move of a replica to another log directory, running the move one step at a time.
 
 pub(super) mod broker;
 
@@ -35,8 +35,8 @@ fn a_replica_moves_while_it_is_written_to_and_back_again() {
     broker.check("after a restart", "/a");
 }
 
-/// The broker is killed, or its machine loses power, after any number of steps. The move then
-/// continues.
+/// Kills the broker, or cuts its power, after each possible number of move steps. The move must continue after the
+/// restart.
 #[test]
 fn a_crash_at_any_step_loses_nothing() {
     for loses_power in [false, true] {
@@ -49,7 +49,7 @@ fn a_crash_at_any_step_loses_nothing() {
             broker.move_to("/b").unwrap();
             for step in 0..steps {
                 broker.replicas.step_move();
-                // Some crashes come right after a step, before anything else happens.
+                // For an odd number of steps, skip the last produce, so that the crash immediately follows a move step.
                 if step + 1 < steps || steps % 2 == 0 {
                     broker.produce(&format!("during {step}"));
                 }
@@ -73,7 +73,7 @@ fn a_crash_at_any_step_loses_nothing() {
     }
 }
 
-/// Like the test above, but crashes within the steps: before each change of a file.
+/// Like `a_crash_at_any_step_loses_nothing`, but also crashes within a step: before each file system change.
 #[test]
 fn a_crash_between_any_two_changes_of_files_loses_nothing() {
     for fault in [Fault::PowerCut, Fault::ErrorFromHere(std::io::ErrorKind::Other)] {
@@ -185,7 +185,7 @@ fn what_was_deleted_stays_deleted_and_producers_are_known() {
     assert!(again.duplicate, "its first copy is deleted, but the producer is known");
 }
 
-/// A follower truncates its log while it moves. Its copy does the same.
+/// If a replica's log is truncated during a move, its future replica must be truncated to match.
 #[test]
 fn a_truncated_log_is_copied_as_it_is_now() {
     let mut broker = Broker::start();
@@ -239,7 +239,8 @@ fn cordoned_directories_get_no_replicas() {
     broker.check("uncordoned", "/b");
 }
 
-/// The rate for moves between directories limits those moves and nothing else.
+/// Tests that `replica.alter.log.dirs.io.max.bytes.per.second` limits the speed of a move, while produce requests
+/// continue.
 #[test]
 fn moves_are_throttled() {
     let mut broker = Broker::start();

@@ -1,4 +1,5 @@
-//! Without free file descriptors, requests that need one are rejected or postponed, and no directory goes offline.
+//! Tests running out of file descriptors: requests that need one are rejected or postponed, and no log directory goes
+//! offline.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use raftsman_types::ErrorCode;
 use super::cluster::{AT, Cluster, await_condition, batch};
 use crate::{Acks, AppendError, AppendOrigin, FetchError, FetchRead, Isolation};
 
-/// Starts two brokers, one with a disk in memory. Idle replicas close their files immediately.
+/// Starts two brokers, of which `broker` uses the returned in-memory file system. Idle replicas close their files
+/// within a few 20 ms checkpoint intervals.
 fn with_memory(broker: i32) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(broker, Arc::new(memory.clone()) as _)].into();
@@ -65,7 +67,7 @@ fn without_free_file_descriptors_a_leader_only_rejects_appends_and_reads() {
     }
     assert_eq!(cluster.values(1), ["a", "c", "c", "c"]);
 
-    // The checkpoint of the log start has to wait, too.
+    // Writing the log start offset checkpoint also needs a file descriptor, so it is postponed until one is free.
     let checkpoint = cluster.path(1).join("log-start-offset-checkpoint");
     let is_written = || {
         let file = memory.open(&checkpoint, OpenMode::Read).unwrap();
@@ -88,7 +90,8 @@ fn a_flush_without_free_file_descriptors_is_repeated_until_it_succeeds() {
     let (cluster, memory) = with_memory(1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     await_rest(&memory);
-    // The flush writes a batch of this size, so the flush needs the file.
+    // A batch of this size is buffered until the flush. So the append succeeds, and only the flush has to open the
+    // file.
     let large = "b".repeat(100_000);
     memory.set_handles_left(0);
     let appended = cluster.manager(1).append(AT, batch(&[&large]), Acks::All, AppendOrigin::Client).unwrap();

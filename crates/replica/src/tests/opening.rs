@@ -82,7 +82,7 @@ fn fill(files: &LogDirectory) {
             file.write_all_at(b"half a batch", file.length().unwrap()).unwrap();
         }
     }
-    // The checkpoint says that more of this log was flushed than it has.
+    // Make this replica corrupt: its checkpointed recovery point is beyond its log end.
     let corrupt = TopicPartition { topic: "many".into(), partition: CORRUPT };
     std::fs::remove_file(files.partition_path("many", CORRUPT).join("recovery-point-cap")).unwrap();
     files.write_recovery_points(&BTreeMap::from([(corrupt, 7)])).unwrap();
@@ -114,8 +114,8 @@ fn several_threads_open_many_replicas() {
     }
 }
 
-/// Opens a directory with one log of three unflushed records, after the system failed to write
-/// `file` back to the disk.
+/// Opens a log directory that has one log with three unflushed records, after the kernel's writeback of `file` has
+/// failed.
 fn open_after_failed_write_back(file: &str) -> Result<ReplicaManager, OpenError> {
     let fs = MemoryFs::new();
     fs.create_directories(Path::new("/data")).unwrap();
@@ -142,7 +142,8 @@ fn a_directory_is_used_unless_one_of_its_own_files_could_not_be_written_back() {
     let state = manager.partition_state(TopicIdPartition { topic_id: TOPIC, partition: 0 }).unwrap();
     assert_eq!((state.log_end_offset, state.flushed_offset), (3, 3));
     assert!(manager.shutdown());
-    // The state of the disk is unknown, and there is no other directory.
+    // A failed writeback of the log's own file takes the log directory offline. It is the only directory, so opening
+    // fails.
     let failed = open_after_failed_write_back("/data/logs/one-0/00000000000000000000.log");
     assert!(matches!(failed, Err(OpenError::NoDirectory)), "its replica would count as flushed");
 }
@@ -204,7 +205,7 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
     let properties = Path::new("/data/b/meta.properties");
     fs.open(properties, OpenMode::Truncate).unwrap().write_all_at(b"no properties", 0).unwrap();
 
-    // With one thread for each directory, none has to wait for another.
+    // Each directory gets its own thread, so the three working directories reach the clock's barrier together.
     let config = ReplicaConfig { recovery_threads: 1, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(3));
     let drivers = Threads::on(runtime.handle().clone(), config.cleaner);
@@ -239,7 +240,7 @@ fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
 fn of_two_copies_of_a_replica_the_first_directorys_is_used() {
     let fs = MemoryFs::new();
     let mut files = four_directories(&fs);
-    // Directory 1 gets a copy of directory 4's replica.
+    // Create an empty duplicate in `/data/a` of the replica that is in `/data/d`.
     let copy = files[3].partition_path("one", 4);
     drop(Log::open(Arc::new(fs.clone()), copy, TOPIC, LogConfig::default(), true, 0, NOW).unwrap());
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();

@@ -15,7 +15,7 @@ fn producers_that_are_idle_for_long_are_forgotten() {
         let batch = idempotent_batch(producer, sequence, "value");
         cluster.manager(1).append(AT, batch, Acks::Leader, AppendOrigin::Client)
     };
-    // A busy machine may pause for so long that a producer is forgotten before its second batch.
+    // Try several producer ids, because on a busy machine a producer may expire between its first and second batch.
     let is_known = |producer: &i64| {
         append(*producer, 0).unwrap();
         matches!(append(*producer, 7), Err(AppendError::OutOfOrderSequence(_)))

@@ -32,7 +32,7 @@ fn set(cluster: &Cluster, key: &str, value: &str) {
     cluster.controller.change(|image| image.replay_record(&MetadataRecord::SetConfig { resource, key, value }));
 }
 
-/// Each broker has three closed segments with four batches each, and an active one.
+/// Starts a cluster in which each replica has three closed segments of four batches each, and an active segment.
 fn filled(brokers: i32, settings: &'static [(&str, &str)]) -> Cluster {
     let cluster = Cluster::configured(brokers, 1, |config| {
         config.file = Arc::new(settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect());
@@ -49,7 +49,7 @@ fn segment(cluster: &Cluster, broker: i32, offset: usize) -> PathBuf {
     cluster.path(broker).join(format!("orders-0/{:020}.log", offset / 4 * 4))
 }
 
-/// Changes a byte of the record with this text, in place.
+/// Overwrites the first byte of `text` in the file at `path`.
 pub(super) fn corrupt_text(path: &Path, text: &str) {
     let position = fs::read(path).unwrap().windows(text.len()).position(|it| it == text.as_bytes()).unwrap();
     fs::File::options().write(true).open(path).unwrap().write_all_at(b"!", position as u64).unwrap();
@@ -158,7 +158,8 @@ fn a_replaced_follower_catches_up_past_the_leaders_corrupt_batch() {
     assert_eq!(read_from(&cluster, 3), values(0..=RECORDS));
 }
 
-/// Makes a replica impossible to open: it ends before its recovery point.
+/// Makes a replica impossible to open: stops its broker, removes the clean shutdown marker, and truncates the last
+/// segment to below the recovery point.
 fn truncate_after_kill(cluster: &mut Cluster, broker: i32) {
     let checkpoint = cluster.path(broker).join("recovery-point-offset-checkpoint");
     cluster.manager(broker).partition(AT).unwrap().sync_files();
@@ -296,7 +297,7 @@ fn a_replica_is_copied_again_if_the_leader_has_compacted_the_range_differently()
         cluster.committed(1, appended.unwrap(), Duration::from_secs(20)).unwrap();
     }
     corrupt(&cluster, 2, 5);
-    // The follower's compaction finds the corruption, but its repair has to wait for the leader's.
+    // The follower's compaction will find the corruption. Block its repair until the leader has compacted its own log.
     let paused = cluster.manager(2).inner.core.findings.repairs.blocking_lock();
     set(&cluster, "cleanup.policy", "compact");
     await_condition("the leader has compacted its log", || !cluster.values(1).contains(&value(5)));

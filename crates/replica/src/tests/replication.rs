@@ -37,7 +37,8 @@ fn acks_all_gets_a_response_when_every_in_sync_replica_has_it_on_disk() {
     }
 }
 
-/// After an ack of the leader alone (acks=1), the flush and the followers still have to complete.
+/// An acks=1 response precedes the flush and the replication. ListOffsets must still include the record after
+/// `wait_for_acked_commit`.
 #[test]
 fn a_consumer_finds_records_that_were_acked_by_the_leader_alone() {
     let cluster = Cluster::start(3, 2);
@@ -68,7 +69,8 @@ fn a_position_from_before_all_known_epochs_diverges() {
         };
         cluster.manager(2).fetch(AT, read)
     };
-    // Epoch `before` wrote records that are gone. It ended where the first epoch in the log begins.
+    // The log has no records of epoch `before`. That epoch counts as ending at offset 0, where the log's first epoch
+    // begins.
     let before = LeaderEpoch(first.0 - 1);
     assert_eq!(fetch(1, before).unwrap().diverging, Some((before, 0)));
     assert_eq!(fetch(0, before).unwrap().diverging, None);
@@ -144,7 +146,7 @@ fn a_former_leader_truncates_uncommitted_records() {
     let mut cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a", "b"]).unwrap();
     cluster.kill(2);
-    // Broker 2 is still in the ISR, so none of this is committed.
+    // Broker 2 is down but still in the ISR, so these records are not committed.
     let lost = cluster.produce(1, Acks::Leader, &["lost", "lost too"]).unwrap();
     assert_eq!(cluster.committed(1, lost, SHORT), Err(AppendError::TimedOut));
     cluster.kill(1);
@@ -166,7 +168,7 @@ fn a_former_leader_truncates_uncommitted_records() {
 #[test]
 fn too_few_in_sync_replicas_reject_acks_all_before_the_append() {
     let cluster = Cluster::start(3, 2);
-    // The followers are fenced, because they would join the ISR again otherwise.
+    // Fence the followers instead of only removing them from the ISR, which they would rejoin immediately.
     cluster.controller.fence(&[2, 3]);
     let end = cluster.state(1).log_end_offset;
     let rejected = cluster.produce(1, Acks::All, &["a"]).unwrap_err();
@@ -309,8 +311,8 @@ fn assert_goes_on(cluster: &Cluster) {
     assert!(cluster.state(1).high_watermark > 20, "they are committed");
 }
 
-/// Waits until no controller has responded for a session. From then on DeleteRecords is rejected; other
-/// requests continue.
+/// Waits until no controller has responded for a whole session timeout. Detects that with DeleteRecords, which is
+/// rejected without controller contact while other requests continue.
 fn await_end_of_contact(cluster: &Cluster) {
     await_condition("the session is over", || {
         cluster.manager(1).delete_records(AT, 0) == Err(DeleteRecordsError::NotLeaderOrFollower)
@@ -322,7 +324,8 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     let mut cluster = Cluster::configured(3, 2, short_sessions);
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
-    // Two of three replicas are in sync, which is enough to commit. But broker 3 may lead by now.
+    // Brokers 1 and 2 would be enough for `min.insync.replicas`. But broker 3 stops confirming the leadership, and
+    // could have been elected, so broker 1 must stop serving.
     cluster.kill(3);
     await_condition("its last confirmation is too old", || {
         cluster.produce(1, Acks::Leader, &["a"]) == Err(AppendError::NotLeaderOrFollower)
@@ -383,7 +386,7 @@ fn without_controllers_no_final_errors_are_sent() {
         manager.fetch(AT, read).unwrap_err().error_code()
     };
     await_end_of_contact(&cluster);
-    // The next leader may have the records that are missing here.
+    // Both errors must be retriable, because a new leader may already exist and have the records that broker 1 lacks.
     assert_eq!((append(), beyond()), (ErrorCode::NotLeaderOrFollower, ErrorCode::NotLeaderOrFollower));
     await_condition("it is sure again", || {
         manager.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
@@ -402,8 +405,8 @@ fn waiting_producers_get_an_error_when_the_controller_is_lost() {
         tried.is_ok_and(|tried| appended.set(tried).is_ok())
     });
     let appended = appended.into_inner().unwrap();
-    // The follower is gone, so the record is not committed. A client with default settings would
-    // wait 30 seconds.
+    // The follower is down, so the record cannot be committed. The wait must fail when the session expires, well before
+    // a client's default timeout of 30 seconds.
     let max_wait = Duration::from_secs(20);
     assert_eq!(cluster.committed(1, appended, max_wait), Err(AppendError::NotLeaderOrFollower));
 }
@@ -463,8 +466,8 @@ fn a_replica_that_was_moved_away_is_deleted_here_and_copied_there() {
 fn metadata_from_before_the_registration_deletes_no_replica() {
     let cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
-    // After a restart a broker may first get older metadata, with another registration and other
-    // replicas.
+    // Publish the kind of old metadata that a restarted broker may see first: it has broker 2's previous registration,
+    // and does not assign the partition to broker 2.
     cluster.controller.change(|image| {
         let mut earlier = (**image.broker(BrokerId(2)).unwrap()).clone();
         earlier.broker_epoch = BrokerEpoch(earlier.broker_epoch.0 - 1);

@@ -1,4 +1,4 @@
-//! Replicas that meet again after the metadata was restored from a backup.
+//! Tests followers that rejoin their leader after the metadata was restored from a backup.
 
 use raftsman_records::split_batches;
 use raftsman_types::{BrokerId, LeaderEpoch};
@@ -21,8 +21,8 @@ fn write_alone(cluster: &mut Cluster, id: i32, records: &[(i32, &str)]) {
     }
 }
 
-/// Both brokers have one record. Broker 2 writes `old` before the restore, and broker 1 `new` after
-/// it. Returns the values of broker 2 once it is in sync again.
+/// Starts two brokers with one common record. Broker 2 writes `old` alone. The metadata is then rolled back, and broker
+/// 1 writes `new` alone. Returns broker 2's values once it has rejoined the ISR.
 fn rejoin(old: &[(i32, &str)], new: &[(i32, &str)]) -> Vec<String> {
     let mut cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();

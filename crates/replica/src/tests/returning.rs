@@ -1,4 +1,4 @@
-//! Replicas of a compacted log that come back after the others have compacted theirs.
+//! Tests a replica of a compacted topic that comes back after the other replicas have compacted their logs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::cluster::{AT, Cluster, await_condition, ids};
 use crate::partition::Partition;
 use crate::{Acks, AppendOrigin};
 
-/// Three brokers that remove tombstones and markers as soon as they may.
+/// Starts three brokers whose compaction removes tombstones and transaction markers as early as possible.
 fn compacted() -> Cluster {
     let cluster = Cluster::configured(3, 2, |config| {
         config.cleaner.backoff = Duration::from_millis(5);
@@ -35,7 +35,7 @@ fn replica(cluster: &Cluster, id: i32) -> Arc<Partition> {
     cluster.manager(id).partition(AT).expect("a replica")
 }
 
-/// Commits a batch with a timestamp that begins a new segment. Returns its offset.
+/// Commits a batch whose timestamp is late enough to roll a new segment. Returns the batch's offset.
 fn write(cluster: &Cluster, batch: impl FnOnce(i64) -> Bytes) -> i64 {
     let partition = cluster.controller.partition();
     let leader = partition.leader.expect("a leader").0;
@@ -46,7 +46,7 @@ fn write(cluster: &Cluster, batch: impl FnOnce(i64) -> Bytes) -> i64 {
     appended.base_offset
 }
 
-/// Writes a record, within a transaction if it has a producer.
+/// Writes a record. If `producer` is set, the record is part of that producer's transaction.
 fn put(cluster: &Cluster, producer: Option<i64>, key: &str, value: Option<&str>) -> i64 {
     let mut builder = BatchBuilder::new(Compression::None);
     if let Some(id) = producer {
@@ -69,7 +69,7 @@ fn compact(cluster: &Cluster, brokers: &[i32]) {
     }
 }
 
-/// The records of a replica, except for fillers.
+/// Returns a replica's records as text, without the filler records that `compact` writes.
 fn kept(cluster: &Cluster, id: i32) -> Vec<String> {
     let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).into_owned();
     let mut kept = Vec::new();

@@ -68,7 +68,8 @@ fn a_restart_removes_deleted_replicas_before_their_delay_is_over() {
     await_condition("its files are gone", || set_aside(&cluster, 1).is_empty());
 }
 
-/// A topic that was deleted while the broker was down looks like one whose id was corrupted on the disk.
+/// A replica with an unknown topic id is kept, because the broker cannot tell whether its topic was deleted or its id
+/// was corrupted on disk.
 #[test]
 fn a_replica_with_an_unknown_topic_id_is_kept_and_copied_again() {
     let mut cluster = cluster(2);

@@ -1,4 +1,5 @@
-//! Nothing is deleted on default, replaced or unconfirmed settings.
+//! Tests that retention and compaction never act on default settings, on outdated settings, or on settings that the
+//! controller has not confirmed.
 
 use std::sync::atomic::Ordering;
 
@@ -32,7 +33,8 @@ pub(super) fn set(broker: &mut Broker, key: &str, value: &str) {
     broker.change(|image| image.replay_record(&record));
 }
 
-/// A topic without retention. Its records have one key, are 30 days old and fill several segments.
+/// Starts a broker with a topic that has unlimited retention. The records all have the same key, are 30 days old, and
+/// fill several segments.
 pub(super) fn broker_with_old_records() -> Broker {
     let mut broker = Broker::start();
     set(&mut broker, "retention.ms", "-1");
@@ -47,7 +49,7 @@ pub(super) fn broker_with_old_records() -> Broker {
             .unwrap();
         broker.settle();
     }
-    // Compaction waits for a checkpoint.
+    // Run until a checkpoint is written, because compaction covers only checkpointed records.
     (0..120).for_each(|_| broker.settle());
     broker
 }

@@ -94,19 +94,19 @@ fn a_replica_removed_from_the_list_is_no_longer_throttled() {
     }
 }
 
-/// Checks only the minimum duration, which also holds on a slow machine.
+/// Asserts only a lower bound on the catch-up time, because an upper bound could fail on a slow machine.
 #[test]
 fn catching_up_is_no_faster_than_the_rate() {
     const RATE: usize = 1 << 20;
     let value = "x".repeat(RATE / 32);
     for side in SIDES {
         let mut cluster = without_the_third();
-        // Enough for three seconds at the throttled rate. One second's worth may have been saved
-        // up.
+        // Write three seconds' worth of data at the throttled rate. The quota may have accumulated one second's worth
+        // in advance.
         for _ in 0..96 {
             cluster.manager(1).append(AT, batch(&[&value]), Acks::Leader, AppendOrigin::Client).unwrap();
         }
-        // A replica can be in sync without records that are not committed.
+        // Commit those records, because broker 3 needs only the committed records to join the ISR.
         cluster.produce(1, Acks::All, &["committed"]).unwrap();
         throttle(&cluster, side, replica(side), RATE as i64);
         let began = Instant::now();

@@ -80,7 +80,7 @@ fn a_marker_between_the_coordinators_response_and_the_append_makes_it_fail() {
     assert_eq!(last_stable_offset(&cluster), 4);
 }
 
-/// While the coordinator still completes the last transaction, the producer may begin the next one.
+/// A producer may begin its next transaction while the coordinator is still writing the markers of the previous one.
 #[test]
 fn the_last_transactions_marker_does_not_disturb_a_producer_with_a_new_epoch() {
     let cluster = Cluster::start(1, 1);

@@ -15,7 +15,8 @@ pub(super) struct Backups {
     /// The cached list of backups and its expiry time. The mutex is held during a refresh, so that
     /// all partitions share one request.
     listed: tokio::sync::Mutex<Option<(Result<ListedBackups, BucketError>, MonotonicTime)>>,
-    /// The metadata version at which this broker first saw each abandoned key prefix.
+    /// For each deleted topic, the `MetadataImage::version` at which this broker first saw the topic in
+    /// `MetadataImage::abandoned_prefixes`.
     abandoned: Mutex<BTreeMap<TopicId, u64>>,
 }
 
@@ -35,8 +36,8 @@ impl Remote {
         listed
     }
 
-    /// Returns the metadata version at which this broker first saw each deleted topic's key prefix
-    /// as abandoned. No backup at or after that version contains the topic.
+    /// Returns, for each topic in `image.abandoned_prefixes`, the `MetadataImage::version` at which this broker first
+    /// saw the topic there. Backups of that version or a later one do not contain the topic.
     pub fn abandoned_since(&self, image: &MetadataImage) -> BTreeMap<TopicId, u64> {
         let mut known = self.backups.abandoned.lock();
         let since = |topic_id: &TopicId| (*topic_id, known.get(topic_id).copied().unwrap_or(image.version));

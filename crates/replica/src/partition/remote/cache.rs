@@ -1,8 +1,8 @@
-//! The read cache for object storage. Its size limit includes loads in flight.
+//! The read cache for object storage. Downloads in flight count towards its size limit.
 //!
-//! The least recently used object is evicted, except for blocks that a consumer has not finished reading. Otherwise a
-//! consumer of many partitions would evict its own blocks before it has read them. While the cache is full, loads are
-//! queued.
+//! Eviction is LRU, but a data block is protected from eviction for a short time after it is downloaded or read.
+//! Otherwise a consumer of many partitions would evict its own blocks before it has read them. While the cache is full,
+//! downloads are queued.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
@@ -26,7 +26,8 @@ const MAX_WAITING: usize = 20_000;
 const MIN_LOAD_BYTES: usize = 64 << 10;
 /// The memory overhead of a cache entry.
 const ENTRY_BYTES: usize = 512;
-/// The minimum cache size for manifests and indexes. A read needs a manifest, a page and an index at the same time.
+/// The minimum size of the pool for manifests and indexes. A single read needs a manifest, a manifest page and an index
+/// in the cache at the same time.
 const MIN_SMALL_POOL_BYTES: usize = 16 << 20;
 
 type Key = (TopicIdPartition, Address);
@@ -35,7 +36,7 @@ pub(crate) struct Cache {
     blocks: Mutex<LruPool>,
     /// The pool for manifests and indexes, separate so that data blocks cannot evict them.
     small: Mutex<LruPool>,
-    /// Notifies its waiters when a load has ended.
+    /// Notified whenever a download has finished or failed.
     pub(super) loaded: Notify,
 }
 
@@ -77,12 +78,13 @@ impl Cache {
         self.blocks.lock().bytes + self.small.lock().bytes
     }
 
-    /// Whether downloads are queued for cache space. Space can become free when a block's protection expires.
+    /// Whether any downloads are waiting for cache space. Space can become free without a notification, when a block's
+    /// `kept_until` time passes.
     pub fn has_waiting(&self) -> bool {
         !self.blocks.lock().waiting.is_empty() || !self.small.lock().waiting.is_empty()
     }
 
-    /// Returns the object if it is cached. A block is then protected from eviction until `kept_until`.
+    /// Returns the object if it is cached. If the object is a data block, protects it from eviction until `kept_until`.
     pub(super) fn get(&self, at: TopicIdPartition, address: &Address, kept_until: MonotonicTime) -> Option<Object> {
         let key = (at, address.clone());
         let mut pool = self.pool(address).lock();
@@ -97,8 +99,9 @@ impl Cache {
         stored.object.as_ref().ok().cloned()
     }
 
-    /// Queues a download unless the object is cached, and returns whether it is cached. A prefetch (`ahead`) is
-    /// dropped if running downloads and protected blocks would then take more than half of the pool.
+    /// Returns whether the object is cached, and queues its download if it is not. `ahead` marks a prefetch. A queued
+    /// prefetch is dropped unless it fits into half of the pool, together with the running downloads and the blocks
+    /// that cannot be evicted yet (`Stored::kept_until`).
     ///
     /// # Errors
     /// The object's last download has failed.
@@ -139,7 +142,7 @@ impl Cache {
         let mut left = Vec::new();
         self.small.lock().begin_loads(now, false, &mut loads, &mut left);
         self.blocks.lock().begin_loads(now, true, &mut loads, &mut left);
-        // Readers that still need a dropped download request it again.
+        // Wake the readers whose queued downloads have expired, so that they can request the objects again.
         left.iter().for_each(|partition| partition.wake_readers());
         loads
     }

@@ -1,5 +1,5 @@
-//! Sends changes of remote logs to the controller. They are idempotent, so each is retried until
-//! the controller accepts it or the metadata shows that it is obsolete.
+//! Sends changes of remote logs to the controller. The changes are idempotent, so each is retried until the controller
+//! accepts it or the metadata shows that it is obsolete.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -31,8 +31,8 @@ pub(crate) struct CommitQueue {
 pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
 
 impl CommitQueue {
-    /// Queues a request. Of two requests with the same key, the queue keeps the one with the higher leader
-    /// epoch, and then the one with the higher start offset or base version.
+    /// Queues a request. Of two requests with the same key, the queue keeps the one with the higher leader epoch. If
+    /// the epochs are equal, it keeps the one with the higher start offset or `based_on` version.
     fn push(&self, partition: &Arc<Partition>, request: RemoteLogRequest) {
         let rank = |request: &RemoteLogRequest| match request.change {
             RemoteLogChange::AdvanceStart(start) => (request.leader_epoch, start.unsigned_abs()),
@@ -98,8 +98,8 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// Sends a change to the controller, and returns the remote log once the change is applied or obsolete.
-    /// `None` if the leader epoch has ended.
+    /// Sends a change to the controller, and waits until the change is applied or obsolete. Returns `Some` with the
+    /// current remote log, if any, or `None` if the leader epoch has ended.
     pub(super) async fn commit_remote(
         self: &Arc<Self>,
         remote: &Remote,

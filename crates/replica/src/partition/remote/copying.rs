@@ -21,7 +21,7 @@ use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
 use crate::{FetchError, FetchRead, Isolation};
 
-/// The target size of an uploaded object. The object can be larger by up to one read.
+/// The target size of an uploaded object. An object can exceed it by up to one log read (`READ_BYTES`).
 const PIECE_BYTES: usize = 32 << 20;
 /// The size of each log read for an upload. It limits how long a read holds the replica's lock.
 const READ_BYTES: usize = 512 << 10;
@@ -112,8 +112,8 @@ impl Partition {
         }
     }
 
-    /// Stores in the remote log whether the object at `offset` is corrupt, so that later leaders know: see
-    /// [`Copier::mark`]. If this fails, the next leader has to detect the corruption again.
+    /// Records in the remote log whether the object at `offset` is corrupt, for later leaders: see [`Copier::mark`]. If
+    /// the update fails, the next leader has to detect the corruption again.
     pub async fn mark_object(self: &Arc<Self>, offset: Offset, is_corrupt: bool) {
         let mut slot = self.copier.copier.lock().await;
         let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
@@ -225,8 +225,8 @@ impl Leader for CopyingLeader {
     }
 
     fn unique_name(&self) -> String {
-        // The time keeps the name unique, because broker and leader epochs can repeat after the
-        // metadata is restored from a backup.
+        // The name includes the time, because broker and leader epochs can repeat after the metadata is restored from a
+        // backup.
         let core = &self.partition.core;
         let time = self.now().0.unsigned_abs();
         let writer_id = self.remote.config.writer_id;
@@ -245,7 +245,8 @@ impl Leader for CopyingLeader {
             let keeps_objects = !partition.core.may_delete_objects();
             let mut policy =
                 Policy { backup_interval, delete_delay, keeps_objects, ..partition.settings.read().tiering };
-            // Settings that the controller has not recently confirmed must neither expire records nor disable tiering.
+            // The topic's settings may be stale unless the controller has confirmed them recently. Do not let stale
+            // settings expire records or disable tiering.
             if partition.cleanup(state).is_none() {
                 policy.retention = Retention::default();
                 policy.is_tiered |= state.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Tiered);
@@ -375,7 +376,7 @@ fn read_piece(
         let fetched = partition.fetch_without_waiting(read, raftsman_log::Transfer::Copy);
         let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
             Ok(fetched) if !fetched.is_pending => fetched,
-            // The records before a corrupt batch can be copied.
+            // Upload the records that were read before the corrupt batch.
             Err(FetchError::Corrupt | FetchError::Repairing) if bytes > 0 => break,
             Err(
                 error @ (FetchError::Corrupt

@@ -1,8 +1,8 @@
-//! A replica's records in object storage. `raftsman-tiering` has the formats and the rules.
+//! Manages a replica's records in object storage. `raftsman-tiering` defines the object formats and the tiering logic.
 //!
-//! The [`Log`](raftsman_log::Log) stays local, and followers know only the local log. A leader shows clients
-//! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here waits for
-//! object storage under a replica's lock or on a thread that serves clients.
+//! The [`Log`](raftsman_log::Log) holds only the local records, and followers replicate only those. A leader presents
+//! the remote and local records to clients as one log (`reading`), and runs the copier that uploads records
+//! (`copying`). This module never waits for object storage under a replica's lock or on a thread that serves clients.
 
 mod backups;
 mod cache;
@@ -32,7 +32,7 @@ use crate::metered_bucket::MeteredBucket;
 use crate::partition::core::Core;
 use crate::{BoxFuture, RemoteConfig};
 
-/// The limit on concurrent object storage requests. It applies separately to copying and to reading.
+/// The limit on concurrent object storage requests. `Remote::copying` and `Remote::reading` each have their own limit.
 const MAX_REQUESTS: usize = 64;
 
 /// The object storage state that all replicas of a broker share.
@@ -47,7 +47,7 @@ pub(crate) struct Remote {
     pub commits: CommitQueue,
     backups: Backups,
     due_copiers: Mutex<Vec<Weak<Partition>>>,
-    /// Notified when [`take_work`](Remote::take_work) may have more.
+    /// Notified when [`take_work`](Remote::take_work) may have new work to return.
     pub work: Notify,
 }
 
@@ -85,7 +85,8 @@ impl Remote {
         }
     }
 
-    /// Applies this broker's limits from the metadata.
+    /// Applies this broker's dynamic settings for the upload rate, the download rate and the number of concurrent
+    /// uploads.
     pub fn set_limits(&self, image: &MetadataImage, broker: BrokerId) {
         let copy = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND);
         let fetch = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND);
@@ -211,7 +212,8 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// Keeps a new leader from leading until it has downloaded its log. Returns whether a download is needed.
+    /// Sets `is_restoring` if this new leader has to download its log from object storage before it can lead. Returns
+    /// the flag's value.
     pub(super) fn begin_restoring(&mut self) -> bool {
         self.remote.is_restoring = self.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Restoring);
         self.remote.is_restoring
@@ -222,7 +224,7 @@ impl ReplicaState {
         self.remote.log.as_ref().filter(|log| log.usage == RemoteLogUse::Tiered && self.log.config().is_tiered)
     }
 
-    /// The start of the log as clients see it.
+    /// The log start offset as clients see it, which includes the records in tiered storage.
     pub(super) fn start(&self) -> Offset {
         let local = self.log.log_start_offset();
         self.tiered().map_or(local, |log| if log.start < log.end { log.start } else { log.start.max(local) })
@@ -243,8 +245,8 @@ impl ReplicaState {
         }
     }
 
-    /// Whether the local log continues the remote log: it reaches the remote end, and has the same leader
-    /// epoch there. The epochs are not compared if the local record is already deleted.
+    /// Whether the local log continues the remote log: it reaches the remote log's end, and both logs have the same
+    /// leader epoch for the last remote record. The epochs are not compared if that record is already deleted locally.
     fn continues(&self, remote: &RemoteLog) -> bool {
         let is_comparable = remote.bytes > 0 && remote.end > self.log.log_start_offset();
         remote.next_offset() <= self.log.log_end_offset()

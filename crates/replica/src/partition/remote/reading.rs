@@ -66,13 +66,14 @@ impl Partition {
                 last_stable_offset: aborted.first_offset,
             }));
         }
-        // The records are copied, because a slice would keep its whole block in memory after the eviction,
-        // for as long as a slow consumer takes to read it.
+        // Copy the records instead of slicing the cached block. A slice would keep the whole block in memory, even
+        // after its eviction, until a slow consumer has received the response.
         fetched.chunks.extend((!batches.bytes.is_empty()).then(|| Bytes::copy_from_slice(&batches.bytes)));
         Ok(Fetched { next_offset: batches.next_offset, is_remote: true, ..fetched })
     }
 
-    /// Serves ListOffsets for a time or for the largest timestamp, if the record is only in object storage.
+    /// Serves ListOffsets for a timestamp or for `MAX_TIMESTAMP` from object storage. Returns `None` if the caller has
+    /// to search the local log instead.
     pub async fn look_up_remote(
         self: &Arc<Self>,
         timestamp: i64,
@@ -167,7 +168,7 @@ impl Partition {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
             self.on_load_error(&address, &error)
         });
-        // Simulations skip the pause, because they have no tokio runtime.
+        // Simulations skip `FAILURE_PAUSE`, because they have no tokio runtime.
         if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {
             tokio::time::sleep(FAILURE_PAUSE).await;
         }

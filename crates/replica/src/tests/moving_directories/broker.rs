@@ -23,7 +23,7 @@ use crate::{
 pub(crate) const PATHS: [&str; 2] = ["/a", "/b"];
 pub(crate) const A: DirectoryId = DirectoryId(Uuid([1; 16]));
 pub(crate) const B: DirectoryId = DirectoryId(Uuid([2; 16]));
-/// More steps than any move here takes.
+/// An upper bound on the number of steps that a move takes in these tests.
 pub(crate) const MAX_STEPS: usize = 2000;
 
 #[derive(Default)]
@@ -39,12 +39,12 @@ impl Clock for TestClock {
     }
 }
 
-/// What the replicas tell the controller.
+/// A `ControllerLink` that records the replicas' log directory reports.
 #[derive(Default)]
 pub(crate) struct Link {
     place: Mutex<Option<DirectoryId>>,
-    /// How many times the directory of a replica was reported. That happens whenever a role is
-    /// applied.
+    /// The number of `report_replica_directory` calls. The broker makes one each time it applies a partition's metadata
+    /// to a replica.
     pub(crate) places_named: AtomicU64,
 }
 
@@ -66,7 +66,7 @@ impl ControllerLink for Link {
     }
 }
 
-/// A broker with two log directories and one partition, which it leads alone.
+/// A broker with two log directories. It leads one partition, which has no other replicas.
 pub(crate) struct Broker {
     pub(crate) fs: MemoryFs,
     pub(crate) clock: Arc<TestClock>,
@@ -75,7 +75,7 @@ pub(crate) struct Broker {
     pub(crate) replicas: SteppedReplicas,
     /// Whether the controllers are reachable.
     pub(crate) has_controllers: bool,
-    /// Whether the journals rotate when they are due.
+    /// Whether `settle` runs the journal rotations that are due.
     pub(crate) writes_behind: bool,
     pub(crate) acked: Vec<String>,
 }
@@ -93,7 +93,7 @@ impl Broker {
         broker
     }
 
-    /// Registers in a new broker epoch. If there is a partition, it leads in a new leader epoch.
+    /// Registers the broker with a new broker epoch. If the partition `AT` exists, also bumps its leader epoch.
     pub(crate) fn register(&mut self) {
         let epoch = BrokerEpoch(self.image.version as i64 + 10);
         let directories = vec![A, B];
@@ -134,14 +134,14 @@ impl Broker {
         self.register();
     }
 
-    /// Publishes an image from the metadata's history.
+    /// Publishes `image` as the successor of `before`, as a broker does when it replays the metadata log.
     pub(crate) fn replay(&self, before: &MetadataImage, image: &MetadataImage) {
         self.replicas.manager().publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
     }
 
     /// Like [`restart`](Self::restart), but the broker gets no metadata.
     pub(crate) fn reopen(&mut self, loses_power: bool) {
-        // Nothing of the old process writes after this.
+        // After this, the old `SteppedReplicas` can no longer write to the file system.
         if loses_power {
             self.fs.crash()
         } else {
@@ -151,7 +151,7 @@ impl Broker {
         self.replicas = open(&self.fs, &self.clock, &self.link);
     }
 
-    /// Does what other threads and the controller would do until now.
+    /// Advances the clock by 100 ms, and does the pending work of the background threads and the controller.
     pub(crate) fn settle(&mut self) {
         self.clock.0.fetch_add(100, Ordering::Relaxed);
         self.replicas.run_housekeeping();
@@ -184,7 +184,7 @@ impl Broker {
         self.replicas.manager().move_replica(&replica, path)
     }
 
-    /// Takes steps until the move is over. Produces meanwhile.
+    /// Runs move steps until the move has finished, producing a record at every fifth step.
     pub(crate) fn finish_move(&mut self) {
         for step in 0..MAX_STEPS {
             self.replicas.step_move();
@@ -193,7 +193,7 @@ impl Broker {
             }
             self.settle();
             if self.copies() == 0 {
-                // The old files are deleted last.
+                // One more step deletes the old replica's files.
                 self.replicas.step_move();
                 return;
             }
@@ -239,7 +239,8 @@ impl Broker {
         }
     }
 
-    /// Checks that everything acknowledged is there, and that the move has left no files behind.
+    /// Checks that all acknowledged records are readable, that the replica is in `path`, and that the move has left no
+    /// files behind.
     pub(crate) fn check(&mut self, what: &str, path: &str) {
         self.produce("last");
         assert_eq!(self.values(), self.acked, "{what}");
@@ -257,7 +258,7 @@ impl Broker {
     }
 }
 
-/// A topic with one partition, which is on broker 1.
+/// Adds a topic to `image`, with one partition whose only replica is on broker 1.
 pub(crate) fn create_topic(image: &mut MetadataImage, at: TopicIdPartition, name: &str, directory: DirectoryId) {
     let partition = PartitionImage {
         replicas: ids(&[1]),

@@ -14,7 +14,7 @@ fn with_backups(remote: &mut RemoteConfig) {
     remote.backup_interval = Some(Duration::from_millis(20));
 }
 
-/// A new cluster whose partition begins with another's backup, as `raftsman restore` creates it.
+/// Starts a new cluster whose partition is restored from the backup of `from`, as `raftsman restore` would do.
 fn restore(from: Tiering, usage: RemoteLogUse, settings: &[(&str, &str)]) -> Tiering {
     let Tiering { mut cluster, bucket, leader } = from;
     cluster.kill(leader);

@@ -5,7 +5,7 @@ use crate::FetchError;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// KAFKA-15352 and KAFKA-16073.
+/// Regression test for KAFKA-15352 and KAFKA-16073.
 #[test]
 fn deleted_records_are_out_of_range_at_once_and_their_objects_go() {
     let tiering = Tiering::start(2, &TIERED);
@@ -17,7 +17,7 @@ fn deleted_records_are_out_of_range_at_once_and_their_objects_go() {
     tiering.await_no_garbage();
     assert_eq!((tiering.bucket.memory.objects().len(), tiering.read(3)), (3, vec![4]));
 
-    // Deletes beyond the uploaded records, during an object storage outage.
+    // During an object storage outage, delete up to an offset beyond the uploaded records.
     tiering.fail(Some(""));
     tiering.write(&[5, 6]);
     assert_eq!(tiering.delete_before(5), Ok(5));
@@ -27,7 +27,7 @@ fn deleted_records_are_out_of_range_at_once_and_their_objects_go() {
     assert_eq!((tiering.list(-2), tiering.read(5)), (Ok(5), vec![6]));
 }
 
-/// KAFKA-17995 and KAFKA-20609.
+/// Regression test for KAFKA-17995 and KAFKA-20609.
 #[test]
 fn time_limits_apply_to_any_timestamp() {
     let tiering = Tiering::start(1, &TIERED);
@@ -73,7 +73,7 @@ fn retention_frees_the_disk_despite_a_dead_bucket_and_an_open_transaction() {
     assert_eq!(tiering.read(3), [now]);
 }
 
-/// KAFKA-17062 and KAFKA-17428.
+/// Regression test for KAFKA-17062 and KAFKA-17428.
 #[test]
 fn failed_uploads_neither_count_nor_stay() {
     let tiering = Tiering::start(1, &TIERED);

@@ -7,7 +7,7 @@ use raftsman_types::{BrokerId, TopicPartition};
 use super::{AT, TIERED, Tiering, await_condition};
 use crate::tests::cluster::directory_id;
 
-/// KAFKA-15351 and KAFKA-16146.
+/// Regression test for KAFKA-15351 and KAFKA-16146.
 #[test]
 fn the_start_survives_elections_and_restarts() {
     let mut tiering = Tiering::start(2, &TIERED);
@@ -22,13 +22,13 @@ fn the_start_survives_elections_and_restarts() {
     assert_eq!((tiering.list(-2), tiering.read(1)), (Ok(1), vec![2, 3]));
 }
 
-/// KAFKA-16890 and KAFKA-16511.
+/// Regression test for KAFKA-16890 and KAFKA-16511.
 #[test]
 fn a_leader_whose_segments_end_elsewhere_copies_only_the_rest() {
     let mut tiering = Tiering::start(2, &TIERED[..2]);
     let now = super::now_ms();
     tiering.write(&[now]);
-    // Only broker 1 starts a segment after this record.
+    // Make only broker 1 roll its segment after the first record, so that the brokers' segment boundaries differ.
     let replica = tiering.manager(1).partition(AT).unwrap();
     let mut settings = replica.settings_for_copy();
     settings.log.segment_ms = 1;
@@ -59,7 +59,7 @@ fn a_replaced_broker_copies_only_the_local_tail() {
     assert_eq!(tiering.read(0), [1, 2, 3]);
 }
 
-/// KAFKA-16711.
+/// Regression test for KAFKA-16711.
 #[test]
 fn copying_goes_on_after_a_move_to_another_disk() {
     let mut tiering = Tiering::start(1, &TIERED);

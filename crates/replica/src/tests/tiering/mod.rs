@@ -1,5 +1,5 @@
-//! Tiered storage and backups on real replicas, with object storage in memory. The tickets are bugs that
-//! Kafka or Redpanda had.
+//! Tests tiered storage and backups on real replicas, with in-memory object storage. Issue numbers in the tests'
+//! comments refer to bugs that Kafka or Redpanda had.
 
 mod backups;
 mod expiring;
@@ -28,7 +28,7 @@ use crate::{
 };
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// Every record leaves the disks as soon as it is copied, and stays in object storage.
+/// Topic settings that delete each record locally as soon as it is uploaded, and keep it in object storage forever.
 const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("retention.ms", "-1"), ("local.retention.ms", "0")];
 
@@ -158,7 +158,7 @@ impl Tiering {
         self.append(batch, AppendOrigin::Client);
     }
 
-    /// Writes one batch and waits until no disk has it.
+    /// Writes one batch, and waits until it is uploaded and deleted from all local logs.
     fn write_to_bucket(&self, timestamps: &[i64]) {
         self.write(timestamps);
         self.await_off_disks();
@@ -197,7 +197,7 @@ impl Tiering {
         self.block_on(self.leader, async { manager.await_deletion(AT, deleted, Instant::now() + WAIT_TIMEOUT).await })
     }
 
-    /// Fetches until the records have been loaded.
+    /// Repeats a fetch while its records are still being downloaded from object storage.
     fn fetch(&self, read: FetchRead) -> Result<Fetched, FetchError> {
         let result = Mutex::new(Err(FetchError::Panicked));
         await_condition("the bucket answers", || {
@@ -207,7 +207,7 @@ impl Tiering {
         result.into_inner()
     }
 
-    /// The values that a `read_committed` consumer gets from an offset on, one batch at a time.
+    /// Returns the values that a `read_committed` consumer sees from offset `from` on. Fetches one batch at a time.
     fn read(&self, from: Offset) -> Vec<i64> {
         let (mut values, mut next) = (Vec::new(), from);
         loop {

@@ -21,11 +21,11 @@ fn consumers_read_remote_and_local_records_as_one_log() {
     assert_eq!(tiering.fetch(read_at(4)).unwrap().log_start_offset, 0);
     let from_follower = tiering.manager(2).fetch(AT, FetchRead { allows_follower: true, ..read_at(0) });
     assert_eq!(from_follower, Err(FetchError::NotLeaderOrFollower));
-    // KAFKA-19462.
+    // A remote fetch must respect `max_bytes` unless `at_least_one` is set (KAFKA-19462).
     assert_eq!(tiering.fetch(FetchRead { max_bytes: 60, at_least_one: false, ..read_at(0) }).unwrap().bytes(), 0);
 }
 
-/// Redpanda 28642, 18599 and 18112.
+/// Regression test for Redpanda issues 28642, 18599 and 18112.
 #[test]
 fn a_search_by_time_covers_both_parts_and_nothing_below_the_start() {
     let tiering = Tiering::start(1, &TIERED);
@@ -45,7 +45,7 @@ fn a_search_by_time_covers_both_parts_and_nothing_below_the_start() {
     }
 }
 
-/// KAFKA-17801 and KAFKA-16780.
+/// Regression test for KAFKA-17801 and KAFKA-16780.
 #[test]
 fn an_aborted_transaction_is_known_in_each_piece_with_its_records() {
     let tiering = Tiering::start(1, &TIERED);
@@ -66,7 +66,7 @@ fn an_aborted_transaction_is_known_in_each_piece_with_its_records() {
     assert_eq!(tiering.read(0), [1, 3, 5]);
 }
 
-/// Redpanda 14402.
+/// Regression test for Redpanda issue 14402.
 #[test]
 fn epochs_that_only_the_bucket_has_end_where_they_did() {
     let mut tiering = Tiering::start(2, &TIERED);
@@ -84,7 +84,7 @@ fn epochs_that_only_the_bucket_has_end_where_they_did() {
     assert_eq!([0, 1, 2, 3].map(end_of), [Some((0, 2)), Some((0, 2)), Some((2, 3)), Some((3, 4))]);
 }
 
-/// KAFKA-19530.
+/// Regression test for KAFKA-19530.
 #[test]
 fn an_object_storage_outage_keeps_local_records_readable_and_resets_no_consumer() {
     let tiering = Tiering::start(2, &TIERED);
@@ -106,7 +106,7 @@ fn a_failed_load_ahead_is_repeated_and_not_reported() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     tiering.write_to_bucket(&[2]);
-    // A search loads the first block, and nothing ahead.
+    // Cache the first block with a timestamp lookup, which does not prefetch the next block as a fetch would.
     assert_eq!(tiering.list(1), Ok(0));
     tiering.fail(Some(".log"));
     await_condition("the next block is tried twice", || {
@@ -120,7 +120,7 @@ fn a_corrupt_object_is_never_served() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
     let (key, object) = tiering.bucket.memory.objects().into_iter().find(|(key, _)| key.ends_with(".log")).unwrap();
-    // Corrupts the base offset, which the batch's checksum leaves out, and a record.
+    // Corrupt the base offset, which the batch's checksum does not cover, and then a byte of the record.
     for position in [7, object.len() - 1] {
         let mut corrupt = object.to_vec();
         corrupt[position] ^= 1;
@@ -131,7 +131,7 @@ fn a_corrupt_object_is_never_served() {
     assert_eq!(tiering.read(0), [1]);
 }
 
-/// KAFKA-19763.
+/// Regression test for KAFKA-19763.
 #[test]
 fn more_readers_than_the_cache_has_blocks_for_all_get_through() {
     const BATCHES: i64 = 80;

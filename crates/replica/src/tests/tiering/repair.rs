@@ -1,4 +1,4 @@
-//! Corrupt and missing objects.
+//! Tests the repair of corrupt and missing objects in tiered storage.
 
 use std::ops::Range;
 
@@ -72,7 +72,7 @@ fn a_missing_object_is_repaired_from_a_replica() {
     let leader = tiering.manager(1).partition(AT).unwrap();
     await_condition("a segment is uploaded", || tiering.measures().is_some_and(|measures| measures.log.end > 0));
     tiering.block_on(1, tiering.bucket.delete(vec![tiering.first_key(".log")])).unwrap();
-    // Only the follower keeps the first record.
+    // Empty the leader's segment file, so that only the follower still has the first record.
     std::fs::write(tiering.path(1).join(format!("orders-0/{:020}.log", 0)), []).unwrap();
     let paused = tiering.manager(1).inner.core.findings.repairs.blocking_lock();
     tiering.block_on(1, leader.examine_object(0)).unwrap();
@@ -90,7 +90,7 @@ fn a_corrupt_index_is_rebuilt_with_its_aborted_transactions() {
     tiering.write_in_transaction(8, 0, 2);
     tiering.write_in_transaction(9, 0, 3);
     tiering.end_transaction(7, false);
-    // The other markers are in later pieces.
+    // Use small segments, so that the other two transaction markers are uploaded in later objects.
     tiering.set(&[("internal.segment.bytes", "150")]);
     tiering.end_transaction(8, true);
     tiering.end_transaction(9, false);
