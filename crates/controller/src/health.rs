@@ -16,9 +16,9 @@ pub struct ControllerHealth {
     pub is_active: bool,
     pub metadata_version: u64,
     pub voters: usize,
-    /// The number of controllers without a vote.
+    /// The number of non-voting controllers (observers).
     pub learners: usize,
-    /// Why this controller has stopped permanently, and what to do about it. The process should end.
+    /// The fatal error that has stopped this controller, with advice for the operator. If set, the process should exit.
     pub failure: Option<String>,
 }
 

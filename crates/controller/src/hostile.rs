@@ -15,7 +15,7 @@ pub fn stored_values(values: &[&[u8]], mend: bool) {
     raft::stored_values(values, mend);
 }
 
-/// Handles a message from another controller.
+/// Decodes `bytes` as a message from another controller. `kind` selects the message type.
 pub fn raft_message(kind: u8, bytes: &[u8]) {
     raft::message(kind, Bytes::copy_from_slice(bytes));
 }

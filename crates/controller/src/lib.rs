@@ -1,9 +1,8 @@
-//! The cluster's controllers: they decide changes of the metadata, agree on them and send them to
-//! the brokers.
+//! The cluster's controllers, which decide metadata changes, replicate them with Raft, and send them to the brokers.
 //!
-//! `decide` says what has to change, `heartbeat` which brokers are alive and `actor` when requests
-//! are decided. These three are pure. `raft` stores the log and replicates it between controllers,
-//! `service` is the listener, and `controller` starts everything.
+//! `decide` computes the metadata changes for a request, `heartbeat` tracks which brokers are alive, and `actor`
+//! schedules the decisions. These three modules do no I/O. `raft` stores the log and replicates it between controllers,
+//! `service` is the gRPC interface, and `controller` starts everything.
 //!
 //! # Rules for changes to `raft`
 //!

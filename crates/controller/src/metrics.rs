@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
 
-/// How long Raft may take to report its position. Raft does not respond while its disk hangs.
+/// How long to wait for Raft's metrics. A timeout is needed because Raft does not respond while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Collects the metrics of a running controller, without keeping the controller alive.
@@ -32,7 +32,7 @@ pub struct ControllerMeasures {
 pub struct ClusterMeasures {
     pub active_brokers: usize,
     pub fenced_brokers: usize,
-    /// Each registered broker, and why it is demoted if it is.
+    /// Each registered broker, with the reason for its demotion, or `None` if it is not demoted.
     pub demotions: Vec<(BrokerId, Option<Slowness>)>,
     pub topics: usize,
     pub partitions: usize,

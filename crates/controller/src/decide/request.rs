@@ -14,7 +14,7 @@ use super::reply::Reply;
 /// A request to the active controller, from a broker or from the controller itself.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
-    /// A broker registers after its start.
+    /// Registers a broker that has just started.
     RegisterBroker(RegisterBroker),
     /// Unfences a broker, so that it may lead and join ISRs. Requested by the controller's heartbeat tracking.
     UnfenceBroker(BrokerReference),
@@ -24,11 +24,11 @@ pub enum Request {
     FenceStalled(BrokerReference),
     /// A broker wants to stop, so its leaderships have to move. Requested by the controller's heartbeat tracking.
     ControlledShutdown(BrokerReference),
-    /// A broker is much slower than the others. Requested by the controller itself.
+    /// Demotes a broker that is much slower than the others. Requested by the controller itself.
     DemoteBroker(BrokerReference, Demotion),
-    /// The demotion of a broker ends. Requested by the controller itself.
+    /// Ends the demotion of a slow broker. Requested by the controller itself.
     RestoreBroker(BrokerId),
-    /// Applies the demotions to all partitions again. Requested by the controller itself.
+    /// Reapplies the current demotions of slow brokers to all partitions. Requested by the controller itself.
     EnforceDemotions,
     /// Log directories of a broker went offline. The replicas in those directories leave the ISR and the ELR.
     DirectoriesOffline {
@@ -37,9 +37,10 @@ pub enum Request {
     },
     /// Repeats the elections of partitions without a leader. Requested by the controller itself.
     ElectLeaderless(Vec<TopicIdPartition>),
-    /// Records the log directory generations that brokers have reported. Requested by the controller itself.
+    /// Records the generations that brokers have reported for their log directories. A generation is a counter that
+    /// reveals if a directory is rolled back. Requested by the controller itself.
     RecordGenerations,
-    /// A broker reports in which log directories its replicas are (KIP-858).
+    /// A broker reports which log directory holds each of its replicas (KIP-858).
     AssignDirectories(AssignDirectories),
     /// A leader changes the ISR of its partitions (KIP-497, KIP-903, KIP-966).
     AlterPartition(AlterPartition),
@@ -52,8 +53,7 @@ pub enum Request {
     RegisterControllers,
     /// Removes the delegation tokens that have expired. Requested by the controller itself.
     RemoveExpiredTokens,
-    /// Preferred replicas that can lead get their leaderships back. Requested by the controller
-    /// itself.
+    /// Moves partition leadership back to the preferred replicas that can lead. Requested by the controller itself.
     RebalanceLeaders,
     /// Starts the balancer's planned moves, and cleans up after finished moves. Requested by the controller itself.
     Balance(Vec<ProposedMove>),
@@ -62,7 +62,7 @@ pub enum Request {
 }
 
 impl Request {
-    /// The reply that rejects this request as a whole.
+    /// Builds the reply that rejects this whole request with `error`.
     pub fn rejected(&self, error: RequestError) -> Reply {
         match self {
             Request::RegisterBroker(_) => Reply::RegisterBroker(Err(error)),

@@ -15,19 +15,19 @@ use raftsman_types::{BrokerId, MonotonicTime, StableSort};
 use crate::decide::{BrokerReference, why_not_demotable};
 
 const ROUND: Duration = Duration::from_secs(1);
-/// The number of consecutive slow rounds that demote a broker.
+/// A broker is demoted after it has been slow for this many consecutive rounds.
 const SLOW_ROUNDS: u32 = 3;
 /// To count as slow, a broker's delay must be at least this multiple of the other brokers' median delay.
 const SLOW_FACTOR: u32 = 5;
-/// The stricter replacement for `SLOW_FACTOR` while a broker is demoted, which prevents flapping. The broker still
-/// counts as slow if its delay reaches both this multiple of its peers' delay and half of
-/// `broker.demotion.threshold.ms`, for `UNRECOVERED_ROUNDS` consecutive rounds.
+/// Replaces `SLOW_FACTOR` for a demoted broker. The factor is lower to prevent flapping. A demoted broker is still slow
+/// if, for `UNRECOVERED_ROUNDS` consecutive rounds, its delay reaches both this multiple of its peers' delay and half
+/// of `broker.demotion.threshold.ms`.
 const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
 /// The minimum number of peers that a broker is compared with. A single peer is not enough to establish a normal delay.
 const MIN_PEERS: usize = 2;
-/// How long a peer's median stays valid for comparisons. The median has to stay valid for longer than one round,
-/// because a slow flush is reported later than the peers' fast flushes.
+/// How long a broker's median delay is used as a baseline for judging other brokers. This is longer than one round,
+/// because a slow flush is reported later than the fast flushes that it is compared with.
 const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// A broker's count of consecutive slow rounds is reset after this long without measurements. Shorter gaps, such as a
 /// few rounds without a flush, do not reset it.
@@ -36,20 +36,20 @@ const MAX_SAMPLES: usize = 64;
 
 const FIRST_QUIET_PERIOD_MS: u32 = 10_000;
 const MAX_QUIET_PERIOD_MS: u32 = 640_000;
-/// If a broker is demoted again within this time after its last demotion ended, it must work normally for twice as long
-/// as before to be restored, up to `MAX_QUIET_PERIOD_MS`.
+/// If a broker is demoted again within this time after its last demotion ended, its quiet period doubles, up to
+/// `MAX_QUIET_PERIOD_MS`. The quiet period is how long a broker must work normally for its demotion to end.
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
 
 /// The resources that are checked for slowness. The CPU comes first, because a process that waits for the CPU also
 /// seems to flush slowly.
 const RESOURCES: [SlowResource; 2] = [SlowResource::Cpu, SlowResource::Disk];
 
-/// What a broker has measured since its last heartbeat.
+/// The delays that a broker has measured since its previous heartbeat.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Delays {
-    /// The duration of the longest flush that could have delayed an acknowledgement.
+    /// The duration of the longest disk flush that could have delayed an acknowledgement.
     pub flush_ms: Option<u32>,
-    /// How late the timer for this heartbeat fired.
+    /// The CPU scheduling delay: how late the broker's timer for this heartbeat fired.
     pub scheduling_ms: Option<u32>,
 }
 
@@ -83,7 +83,7 @@ struct Measurements {
 #[derive(Debug, Default)]
 struct Series {
     samples: Vec<u32>,
-    /// The medians of the last two rounds that had samples, the latest first.
+    /// The time and the median delay of each of the last two rounds that had samples, latest first.
     medians: [Option<(MonotonicTime, u32)>; 2],
     slow_rounds: u32,
 }
@@ -101,8 +101,9 @@ impl Series {
         self.medians[0].filter(|(at, _)| *at == now).map(|(_, median)| median)
     }
 
-    /// Returns the delay against which other brokers are compared: the higher of this broker's last two recent medians.
-    /// Using two rounds covers a shared latency spike that brokers report in different rounds.
+    /// Returns this broker's delay as a baseline for judging other brokers: the higher of its last two medians,
+    /// ignoring expired ones. Two rounds are used because brokers may report the same latency spike in different
+    /// rounds.
     fn as_peer(&self, now: MonotonicTime) -> Option<u32> {
         let recent = self.medians.iter().flatten().filter(|(at, _)| now.since(*at) <= PEER_VALUE_LIFETIME);
         recent.map(|(_, median)| *median).max()
@@ -110,8 +111,8 @@ impl Series {
 }
 
 impl Degradation {
-    /// Records the demotions that ended between two images. Runs on every controller, so that relapses
-    /// are recognized after a failover.
+    /// Records the demotions that ended between the images `before` and `after`. Every controller calls this, so that a
+    /// new active controller also recognizes a broker that is demoted repeatedly.
     pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         for (id, demotion) in before.demotions.iter().filter(|(id, _)| !after.is_demoted(**id)) {
             self.ended.insert(*id, (now, demotion.quiet_period_ms));
@@ -125,8 +126,8 @@ impl Degradation {
         self.brokers.clear();
     }
 
-    /// Records a heartbeat's delays. Returns the effects if the heartbeat ends a round. `file` has the
-    /// settings of this controller.
+    /// Records the delays in a heartbeat. If the heartbeat ends the current round, returns that round's effects. `file`
+    /// holds the settings from this controller's server.properties.
     pub fn heartbeat(
         &mut self,
         now: MonotonicTime,

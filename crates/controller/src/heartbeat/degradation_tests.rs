@@ -7,7 +7,7 @@ use super::tests::broker;
 use super::{Degradation, DegradationEffect, Delays};
 use crate::decide::BrokerReference;
 
-/// Maps a broker id and a time in milliseconds to the delays that the broker reports then.
+/// Returns the delays that a broker reports, given the broker id and the time in milliseconds.
 type Reports = fn(i32, u64) -> Delays;
 
 fn disk(flush_ms: u32) -> Delays {
@@ -33,8 +33,8 @@ impl Cluster {
         Cluster { image, file: StaticSettings::new(), degradation: Degradation::default(), now_ms: 0 }
     }
 
-    /// Sends heartbeats every 200 ms until `until_s`, and commits the effects. Returns each effect with its time in
-    /// seconds.
+    /// Sends heartbeats every 200 ms until second `until_s`, and applies the resulting effects to the image. Returns
+    /// one line per effect, which starts with the time in seconds.
     fn run(&mut self, until_s: u64, reports: Reports) -> Vec<String> {
         let mut log = Vec::new();
         while self.now_ms < until_s * 1000 {

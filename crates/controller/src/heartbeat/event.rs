@@ -7,11 +7,11 @@ use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 use super::Delays;
 use crate::decide::BrokerReference;
 
-/// Identifies a `BrokerSession` stream. The driver never uses a number twice.
+/// Identifies a broker's heartbeat stream (the gRPC call `BrokerSession`). Ids are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamId(pub u64);
 
-/// Identifies an attempt to connect to a broker.
+/// Identifies a probe: an attempt to connect to a broker to check whether it is alive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProbeId(pub u64);
 
@@ -22,11 +22,11 @@ pub enum SessionEvent {
         stream: StreamId,
         heartbeat: Heartbeat,
     },
-    /// A stream ended, whichever side ended it.
+    /// A heartbeat stream was closed, by either the broker or the controller.
     StreamBroken {
         stream: StreamId,
     },
-    /// A broker reports that it cannot reach another one.
+    /// A broker reports that it cannot reach the broker `unreachable`.
     PeerReport {
         unreachable: BrokerId,
     },
@@ -47,14 +47,15 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Log directories that went offline since the broker registered.
     pub offline_directories: Vec<DirectoryId>,
-    /// The generations of the broker's online log directories.
+    /// The generation of each online log directory: a counter that reveals if the directory is rolled back.
     pub generations: Generations,
-    /// Summaries of the broker's logs of leaderless partitions, except those already reported on this stream.
+    /// Summaries of the broker's logs for partitions that have no leader. Logs that were already reported on this
+    /// stream are omitted.
     pub logs: Vec<LogReport>,
     pub delays: Delays,
 }
 
-/// The result of an attempt to connect. The driver gives up after [`super::probe_timeout`].
+/// The result of a probe, which connects to a broker. The attempt times out after [`super::probe_timeout`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeResult {
     Responded,
@@ -72,16 +73,16 @@ pub struct HeartbeatReply {
     pub fenced: bool,
     /// Whether the controlled shutdown is complete.
     pub may_shut_down: bool,
-    /// The version of the committed metadata.
+    /// The controller's latest committed metadata version.
     pub metadata_version: u64,
-    /// Whether unclean elections are allowed for topics without that setting in the metadata.
+    /// The controller's static `unclean.leader.election.enable`, which applies unless the metadata overrides it.
     pub unclean_leader_election: bool,
 }
 
 /// Why a broker is considered dead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Expiry {
-    /// No heartbeat came for this long.
+    /// No heartbeat has arrived for the given duration.
     Silent(Duration),
     /// The broker is disconnected from the controller, and its address refuses connections.
     ConnectionRefused,
@@ -95,7 +96,7 @@ pub enum SessionEffect {
         stream: StreamId,
         reply: HeartbeatReply,
     },
-    /// End a stream. A later `StreamBroken` event for it has no effect.
+    /// Close a heartbeat stream. A later `StreamBroken` event for that stream has no effect.
     Close {
         stream: StreamId,
     },

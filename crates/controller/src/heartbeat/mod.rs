@@ -1,9 +1,9 @@
 //! Broker failure detection by heartbeats and probes. A pure state machine.
 //!
-//! A broker is considered dead if an open connection to it broke *and* a new connection, the probe, is refused or times
-//! out. Only this controller's own probe decides; a report by another broker merely triggers the probe. A process that
-//! hangs or is suspended keeps its connections, so only missing heartbeats reveal it. Each broker sends the heartbeats
-//! of its session on one gRPC stream.
+//! Each broker sends its heartbeats on one gRPC stream. A broker is considered dead if an open connection to it broke
+//! *and* a new connection, the probe, is refused or times out. A report by another broker is not enough: it only makes
+//! this controller run a probe. A process that hangs or is suspended keeps its connections, so it is detected only by
+//! its missing heartbeats.
 //!
 //! `degradation` finds the brokers that are alive but slow.
 
@@ -22,8 +22,8 @@ pub use degradation::{Degradation, DegradationEffect, Delays};
 pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
 pub use sessions::{BrokerPosition, Sessions};
 
-/// The connect timeout of a probe, which checks whether a broker is down. It is needed because connections to a killed
-/// container time out instead of being refused.
+/// Returns the connect timeout of a probe, which checks whether a broker is down. Probes need a timeout because
+/// connections to a killed container hang instead of being refused.
 pub fn probe_timeout(session_timeout: Duration) -> Duration {
     (session_timeout / 10).clamp(Duration::from_millis(100), Duration::from_secs(2))
 }

@@ -14,21 +14,22 @@ pub(super) struct Session {
     pub stream: Option<StreamId>,
     pub last_heard: MonotonicTime,
     pub metadata_version: u64,
-    /// The committed version at the broker's last heartbeat.
+    /// The controller's committed metadata version when the broker's last heartbeat arrived.
     committed: u64,
     pub caught_up_at: Option<MonotonicTime>,
-    /// The metadata version that a fenced broker must apply before it is unfenced. This version shows the broker as
-    /// fenced. With older metadata, the broker may believe that it still leads partitions that have new leaders.
+    /// The metadata version that a fenced broker must apply before it can be unfenced. In that version the broker is
+    /// already fenced. With older metadata, the broker may believe that it still leads partitions that have new
+    /// leaders.
     pub unfenced_from: Option<u64>,
     pub offline_directories: Vec<DirectoryId>,
-    /// Whether the session was reported as expired. It is reported again only after another
-    /// heartbeat.
+    /// Whether the session's expiry has been reported. A new heartbeat clears the flag.
     pub has_expired: bool,
     /// When the broker's inter-broker address began to refuse probes. `None` if the latest probe was not refused.
     pub connection_refused_at: Option<MonotonicTime>,
     has_logged_connection_refused: bool,
     pub wants_shutdown: bool,
-    /// The first metadata version in which a stopping broker leads no partition, and when that version was seen.
+    /// For a broker in controlled shutdown: the first metadata version in which it leads no partition, and when this
+    /// controller saw that version.
     pub leads_nothing_at: Option<(u64, MonotonicTime)>,
 }
 
@@ -51,8 +52,9 @@ impl Session {
         }
     }
 
-    /// Returns when and why the session expires. A refused probe shortens the timeout, because a host that has
-    /// disappeared refuses probes but never closes its stream.
+    /// Returns when and why the session expires if no further heartbeat arrives. The timeout is shorter if the broker's
+    /// address has begun to refuse probes since the last heartbeat. A host that has disappeared never closes its
+    /// heartbeat stream, so the refused probe is the only early sign.
     pub fn expiry(&self, timeout: Duration) -> (MonotonicTime, Expiry) {
         match self.connection_refused_at.is_some_and(|at| at > self.last_heard) {
             true => (self.last_heard + timeout.min(3 * probe_timeout(timeout)), Expiry::ConnectionRefused),
@@ -60,7 +62,8 @@ impl Session {
         }
     }
 
-    /// Warns once if heartbeats still arrive `timeout` after the broker's address refused a probe.
+    /// Logs a warning, once per session, if the broker's advertised address appears to be wrong: heartbeats still
+    /// arrive `timeout` after that address refused a probe.
     pub fn log_connection_refused(&mut self, broker: &BrokerRegistration, timeout: Duration) {
         let is_running =
             self.connection_refused_at.is_some_and(|at| self.last_heard >= at + timeout) && !self.wants_shutdown;
@@ -77,8 +80,9 @@ impl Session {
         );
     }
 
-    /// Records when the broker was last caught up. A broker that has reached the version committed at
-    /// its previous heartbeat is considered caught up as of that heartbeat.
+    /// Updates `caught_up_at` from the metadata `version` in a heartbeat. The broker is caught up now if it has reached
+    /// `committed`. If it has reached only the version that was committed at its previous heartbeat, it is considered
+    /// caught up as of that heartbeat.
     pub fn note_version(&mut self, now: MonotonicTime, version: u64, committed: u64) {
         if version >= committed {
             self.caught_up_at = Some(now);

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::decide::{BrokerReference, Liveness};
 
-/// How long a stopping broker that has handed over its leaderships waits for other brokers to apply that change.
+/// How long a broker in controlled shutdown waits for the other brokers to apply its partitions' new leaders.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Extra time, on top of the session timeout, for a newly registered broker's first heartbeat. Committing the
@@ -37,7 +37,7 @@ pub struct BrokerPosition {
     pub metadata_version: u64,
     /// The time since the broker's last heartbeat.
     pub silence: Duration,
-    /// The time since the broker last had all metadata.
+    /// The time since the broker was last caught up with the committed metadata.
     pub since_caught_up: Option<Duration>,
 }
 
@@ -45,7 +45,7 @@ pub struct BrokerPosition {
 struct Probe {
     reference: BrokerReference,
     started: MonotonicTime,
-    /// This controller was paused during the probe, so a timeout proves nothing.
+    /// Whether this controller was paused during the probe. If so, a timeout does not show that the broker is down.
     was_interrupted: bool,
 }
 
@@ -65,7 +65,7 @@ impl Sessions {
         }
     }
 
-    /// What is known about the process of a registered broker.
+    /// Returns whether a broker's process is alive, according to its session.
     pub fn liveness(&self, broker: BrokerId) -> Liveness {
         match self.by_broker.get(&broker) {
             Some(session) if session.has_expired => Liveness::Gone,
@@ -83,8 +83,9 @@ impl Sessions {
         }
     }
 
-    /// Restarts the sessions that expired while their brokers waited to be unfenced. Such a broker would otherwise
-    /// never be fenced again.
+    /// Clears the expired flag in the sessions of brokers that were unfenced between `before` and `after`. A session
+    /// can expire while its broker waits to be unfenced. An expiry is reported only once, so if the flag stayed set, a
+    /// dead broker would never be fenced again.
     pub fn observe(&mut self, now: MonotonicTime, before: &MetadataImage, after: &MetadataImage) {
         if !self.is_active {
             return;
@@ -135,8 +136,8 @@ impl Sessions {
         heard.map(position).collect()
     }
 
-    /// Starts a full-length session for every unfenced broker when the controller becomes active.
-    /// Brokers without a stream to this controller are probed immediately.
+    /// Called when the controller becomes active. Gives every unfenced broker a full session timeout, and immediately
+    /// probes those that have no heartbeat stream to this controller.
     pub fn activate(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
         self.is_active = true;
         self.pauses = PauseDetector::new(now, self.timeout / 2);
@@ -242,12 +243,14 @@ impl Sessions {
         Some(due.min(self.pauses.last_look() + self.timeout / 4))
     }
 
-    /// A probe is treated as timed out if the driver has reported no result by this time.
+    /// Returns the deadline for a probe's result. If the driver has reported no result by then, the probe is treated as
+    /// timed out.
     fn result_deadline(&self, probe: &Probe) -> MonotonicTime {
         probe.started + 5 * probe_timeout(self.timeout)
     }
 
-    /// Extends sessions and probes by the time that this controller was paused, because it received nothing then.
+    /// If this controller's process was paused, extends all sessions and probes by the length of the pause, because no
+    /// heartbeat or probe result could be received during it.
     pub(super) fn discount_pause(&mut self, now: MonotonicTime) {
         let Some(gap) = self.pauses.look(now) else { return };
         for session in self.by_broker.values_mut() {
@@ -410,7 +413,8 @@ impl Sessions {
 }
 
 /// Requests the broker state change that a heartbeat implies. `has_caught_up` is true once a fenced broker has applied
-/// all metadata up to when this controller first saw it fenced, including its partitions' new leaders.
+/// the metadata version in which this controller first saw it fenced. That version includes the new leaders of the
+/// broker's partitions.
 fn request_state_change(
     broker: &BrokerRegistration,
     heartbeat: &Heartbeat,

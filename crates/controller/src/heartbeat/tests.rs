@@ -38,7 +38,7 @@ fn reference(id: i32, epoch: i64) -> BrokerReference {
     BrokerReference { broker: BrokerId(id), broker_epoch: BrokerEpoch(epoch) }
 }
 
-/// The sessions of an active controller, with the effects that they have produced so far.
+/// A test harness: an active controller's sessions, its metadata image, and a simulated clock in milliseconds.
 struct Bench {
     sessions: Sessions,
     image: MetadataImage,
@@ -114,7 +114,7 @@ fn respond(stream: u64, error: ErrorCode, fenced: bool, may_shut_down: bool) -> 
     SessionEffect::Reply { stream: StreamId(stream), reply }
 }
 
-/// The same heartbeat response with another metadata version.
+/// Returns `response` with its metadata version replaced.
 fn at_version(metadata_version: u64, response: SessionEffect) -> SessionEffect {
     match response {
         SessionEffect::Reply { stream, reply } => {
@@ -211,7 +211,7 @@ fn a_peers_report_only_starts_a_probe() {
     let probe = only_probe(&bench.probed(250, probe, ProbeResult::NoResponse));
     bench.hear(260, 7, reference(1, 10));
     assert_eq!(bench.probed(350, probe, ProbeResult::NoResponse), []);
-    // A refused probe alone may be due to a wrong advertised port.
+    // A refused probe does not expire the session while the stream is open, because the advertised port may be wrong.
     let probe = only_probe(&bench.step(400, report));
     assert_eq!(bench.probed(400, probe, ProbeResult::ConnectionRefused), []);
     let probe = only_probe(&bench.broken(400, 7));
@@ -348,7 +348,7 @@ fn a_stopping_broker_may_go_when_it_leads_nothing_and_the_others_know() {
     assert_eq!(bench.hear_with(6, 7, stop()), [may_go(true)]);
 }
 
-/// After a pause, heartbeats that arrived meanwhile have not been read yet.
+/// When a paused controller resumes, it has not yet read the heartbeats that arrived during the pause.
 #[test]
 fn a_pause_of_the_controller_expires_no_session() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced), (2, 11, BrokerState::Unfenced)]);
@@ -357,7 +357,7 @@ fn a_pause_of_the_controller_expires_no_session() {
     bench.hear(100, 7, reference(1, 10));
     bench.hear(100, 8, reference(2, 11));
     let probe = only_probe(&bench.broken(110, 8));
-    // Nothing runs for three seconds.
+    // The controller is paused for three seconds.
     bench.now = 3110;
     assert_eq!(bench.tick(3110), []);
     let again = only_probe(&bench.probed(3110, probe, ProbeResult::NoResponse));

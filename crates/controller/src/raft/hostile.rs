@@ -87,7 +87,7 @@ pub(crate) fn examples() -> (Vec<u8>, Vec<Vec<u8>>) {
     (snapshot, values)
 }
 
-/// A store of a few values that never change.
+/// A read-only store with the given key-value pairs.
 struct Fixed(Vec<(Vec<u8>, Vec<u8>)>);
 
 impl MetaStore for Fixed {

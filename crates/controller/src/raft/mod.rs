@@ -1,9 +1,8 @@
-//! The quorum: one log of metadata entries that the controllers agree on. No other module uses
-//! openraft and sled.
+//! The Raft quorum, which replicates the metadata log between controllers. Only this module uses openraft and sled.
 //!
-//! Each module uses only those before it: `types`, `kv` (keys and values on the disk), `storage`
-//! (log, snapshots and state machine), `network` (messages to other controllers), `quorum` (the
-//! running Raft), `membership` (who belongs to it), `service` (messages from other controllers).
+//! Each submodule depends only on those listed before it: `types`, `kv` (the key-value store), `storage` (log,
+//! snapshots and state machine), `network` (messages to other controllers), `quorum` (the running Raft node),
+//! `membership` (voters and learners), `service` (messages from other controllers).
 
 #[cfg(feature = "fuzzing")]
 pub(crate) mod hostile;

@@ -14,8 +14,8 @@ use super::types::QuorumNode;
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Quorum {
-    /// The clocks of the other voters, with `None` for a voter that does not respond. Voters of a
-    /// release that does not report its clock are left out.
+    /// Reads the wall clocks of the other voters. The value is `None` for a voter that does not respond. Voters whose
+    /// release does not report the clock are omitted.
     pub async fn read_clocks(&self) -> BTreeMap<BrokerId, Option<WallTime>> {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
@@ -34,8 +34,8 @@ impl Quorum {
         Some(reply.into_inner()).filter(|member| member.node.as_ref().is_some_and(|it| it.node_id == node.node_id.0))
     }
 
-    /// Whether a majority confirms that this controller leads. If so, its image has everything that
-    /// was committed before the call.
+    /// Asks a majority to confirm that this controller is still the leader. On success, this controller's metadata
+    /// image contains everything that was committed before the call.
     pub async fn confirm_leadership(&self) -> bool {
         matches!(timeout(TIMEOUT, self.raft.ensure_linearizable()).await, Ok(Ok(_)))
     }

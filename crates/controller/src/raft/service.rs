@@ -35,7 +35,8 @@ impl RaftService {
         Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 
-    /// Rejects messages for another cluster or member. Addresses may be reused by other nodes.
+    /// Rejects a message that is addressed to another cluster or member, which happens when a node reuses an address.
+    /// Returns the sender's Raft id.
     fn check(&self, envelope: Option<&pb::Envelope>) -> Result<RaftId, Status> {
         let envelope = envelope.ok_or_else(|| malformed(&ConvertError::Missing("envelope")))?;
         let own_id = self.quorum.identity.raft_id();

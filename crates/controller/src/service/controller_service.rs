@@ -52,7 +52,8 @@ impl ControllerService {
         self.quorum.identity().binding().map(|binding| binding.cluster_id)
     }
 
-    /// The metadata versions of the connected brokers. Empty if this controller is too busy to respond.
+    /// Returns the metadata version that each connected broker has applied. Returns nothing if the driver is too busy
+    /// to respond.
     async fn broker_positions(&self) -> Vec<pb::BrokerPosition> {
         let (response, positions) = oneshot::channel();
         if self.inputs.try_send(Input::BrokerPositions(response)).is_err() {
@@ -69,7 +70,7 @@ impl ControllerService {
         positions.into_iter().map(position).collect()
     }
 
-    /// Whether the sender belongs to this cluster. True if either side does not know its cluster id yet.
+    /// Whether a request's `cluster_id` matches this cluster's id. Also true if either id is not known yet.
     fn is_ours(&self, cluster_id: &str) -> bool {
         cluster_id.is_empty() || self.cluster_id().is_none_or(|ours| *ours == *cluster_id)
     }
@@ -89,8 +90,8 @@ impl ControllerService {
 
     fn leader_address(&self) -> Option<String> {
         let state = self.states.borrow();
-        // Return no address if this controller is the leader but is not active yet. Its own address would make the
-        // broker retry here immediately.
+        // Return no address if this controller is the Raft leader but is not active yet. Redirecting the broker to this
+        // same controller would make it retry immediately.
         if state.leads_in_term.is_some() { None } else { state.leader_address.clone() }
     }
 
@@ -265,7 +266,8 @@ impl controller_server::Controller for ControllerService {
             return Ok(Response::new(reply::not_forwarded(error)));
         };
         if request.api_key == i32::from(ApiKey::UpdateFeatures.code()) {
-            // Query the supported features again, because a controller may have restarted with another version.
+            // Refresh the controllers' supported features before deciding UpdateFeatures, because a controller may have
+            // restarted with another release.
             let controllers = self.quorum.survey_controllers().await;
             self.inputs.send(Input::Controllers(controllers)).await.map_err(|_| reply::not_active(None))?;
         }
@@ -293,7 +295,7 @@ impl controller_server::Controller for ControllerService {
         _request: Request<pb::DescribeQuorumRequest>,
     ) -> Result<Response<pb::DescribeQuorumReply>, Status> {
         let state = self.quorum.state();
-        // As in Kafka, a listed controller that has not joined is shown as a voter that has never fetched.
+        // As in Kafka, a configured voter that has not joined is shown as a voter that has never fetched.
         let absent = self.quorum.absent_voters(&state);
         let members = state
             .members
@@ -330,7 +332,8 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Returns how long to wait for a forwarded request: the client's timeout up to 10 minutes, or the default if it is 0.
+/// Returns how long to wait for a forwarded request: the client's timeout, capped at 10 minutes, or `REQUEST_TIMEOUT`
+/// if `timeout_ms` is 0.
 fn limit(timeout_ms: u32) -> Duration {
     match timeout_ms {
         0 => REQUEST_TIMEOUT,
@@ -338,7 +341,7 @@ fn limit(timeout_ms: u32) -> Duration {
     }
 }
 
-/// The message for a broker of another cluster.
+/// Builds the error message for a broker whose cluster id differs from this controller's.
 fn cluster_mismatch_message(who: &str, theirs: &str, ours: &str) -> String {
     format!(
         "{who} belongs to cluster {theirs} (meta.properties), the controller to cluster {ours}: check controller.quorum.voters and \

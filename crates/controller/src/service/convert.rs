@@ -1,4 +1,4 @@
-//! Converts requests of brokers from gRPC to the types of `decide`. Errors name the field.
+//! Converts the brokers' gRPC requests to the types of `decide`. A conversion error names the invalid field.
 
 use std::sync::Arc;
 
@@ -137,7 +137,8 @@ pub(super) fn allocate_producer_ids(request: &pb::AllocateProducerIdsRequest) ->
     Ok(Request::AllocateProducerIds(reference(sender(request.sender.as_ref())?)))
 }
 
-/// Converts a Kafka request. `None` if this controller does not serve the API or the version.
+/// Decodes the Kafka request that a broker has forwarded. Returns `None` if this controller does not serve that API or
+/// version.
 pub(super) fn forward(request: &pb::ForwardRequest) -> Result<Option<Request>> {
     let sender = reference(sender(request.sender.as_ref())?);
     let key = to_i16("api_key", request.api_key)?;

@@ -1,5 +1,6 @@
-//! Guards against data deletion caused by a wrong clock. The active controller compares the clocks of all nodes, and
-//! when one broker suspends deletion, it passes that suspension on to the other brokers.
+//! Guards against data deletion caused by a wrong clock. The active controller compares the clocks of all nodes. In
+//! addition, when one broker suspends the deletion of data, the controller passes that suspension on to the other
+//! brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,11 +9,11 @@ use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-/// How long a node's clock reading stays valid. Expired readings are kept as long as a running node's clock contradicts
-/// the last majority of clocks.
+/// How long a node's clock reading stays valid. Expired readings are still used while a running node's clock disagrees
+/// with the time that a majority last agreed on.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
-/// How long a new leader waits for the clocks of a majority of all nodes to agree. After that, a majority of the
-/// running nodes is enough, so that dead brokers do not suspend retention forever.
+/// How long a new active controller requires the clocks of a majority of all nodes to agree. After this time, a
+/// majority of the running nodes is enough, so that dead brokers do not suspend retention forever.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The clock readings and deletion suspensions that nodes have reported since this controller became the leader.
@@ -24,12 +25,12 @@ pub(super) struct DeletionMonitor {
     offsets: BTreeMap<BrokerId, (i64, MonotonicTime)>,
     /// The other voters that can report their clocks. `None` until they have been asked.
     voters: Option<BTreeSet<BrokerId>>,
-    /// Until this time, a majority of all nodes is required, including nodes that have not reported.
+    /// Until this time, the clocks that agree must be a majority of all nodes, including nodes that have not reported.
     waits_until: MonotonicTime,
     clocks: Clocks,
     /// The clock offset, as in `offsets`, that a majority of the nodes last agreed on.
     last_majority: Option<i64>,
-    /// The merged suspensions of all brokers. `None` until a broker has reported.
+    /// The deletion suspensions reported by all brokers, merged. `None` until a broker has reported.
     suspensions: Option<Suspensions>,
 }
 
@@ -40,11 +41,12 @@ enum Clocks {
     Unknown,
     /// No majority agrees.
     Split,
-    /// A majority of the clocks agree. The value is their wall time minus this node's monotonic time.
+    /// A majority of the clocks agree. The value is their wall time minus this node's monotonic time, in milliseconds.
     Majority(i64),
 }
 
-/// Looks for a majority of clocks that agree. The majority must also be more than half of `expected` nodes.
+/// Finds the largest group of clock `offsets` within `MAX_CLOCK_SKEW_MS` of each other. The group is a majority if it
+/// holds more than half of `offsets`, and more than half of the `expected` number of nodes.
 fn compare(mut offsets: Vec<i64>, expected: usize) -> Clocks {
     offsets.sort_unstable();
     let group_from = |first: usize| {
@@ -138,8 +140,9 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        // Stop requiring a majority of all nodes only after a broker has reported. Before that, the log may not be
-        // replayed yet, so the count of all nodes may lack the brokers.
+        // Clocks of a majority agree, so from now on a majority of the running nodes is enough. Switch only after a
+        // broker has reported. Before that, the metadata log may not be replayed yet, so `expected` may have omitted
+        // the brokers.
         if self.suspensions.is_some() {
             self.waits_until = now;
         }
@@ -150,8 +153,9 @@ impl DeletionMonitor {
         Some(WallTime(offset.saturating_add(millis(now))))
     }
 
-    /// Returns this node's wall time, or the time according to the last majority of clocks if the two are far apart. A
-    /// wrong time in the metadata would make a deleted topic expire early once the clock is corrected.
+    /// Returns this node's wall time, unless it is more than `MAX_CLOCK_SKEW_MS` away from the clocks that last formed
+    /// a majority. In that case, returns the majority's time. A wrong timestamp in the metadata would make a deleted
+    /// topic expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
         let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)
@@ -220,7 +224,8 @@ mod tests {
     fn an_outvoted_clock_stays_outvoted_while_the_other_nodes_are_stopped() {
         let (image, request) = (MetadataImage::default(), pb::CheckDeletionRequest::default());
         let mut monitor = DeletionMonitor::new(BrokerId(1), MonotonicTime::default());
-        // The days by which each clock is ahead, whether node 1 may expire, and the days of its trusted time.
+        // Each step lists: the days by which node 1's clock is ahead, the same for nodes 2 and 3 (`None` if stopped),
+        // the expected `may_expire`, and the days by which `trusted_time` should be ahead.
         let steps = [
             (30, [Some(0), Some(0)], false, 0),
             (30, [Some(0), None], false, 0),
@@ -229,7 +234,7 @@ mod tests {
             (30, [Some(30), None], true, 30),
             (0, [Some(30), Some(30)], false, 30),
             (30, [None, None], true, 30),
-            // The stopped nodes are forgotten by now.
+            // By this step, the monitor has dropped the readings of the stopped nodes.
             (60, [None, None], true, 60),
         ];
         for (step, (own, others, may_expire, trusted)) in (1..).zip(steps) {

@@ -34,7 +34,7 @@ pub(crate) enum Input {
         /// The channel for the response. Its receiver is dropped if the request times out.
         response: oneshot::Sender<RequestResult>,
     },
-    /// A broker has opened its heartbeat stream. The driver closes the stream by dropping both senders.
+    /// A broker has opened its heartbeat stream. The driver closes the stream by dropping `replies` and `open`.
     StreamOpened {
         stream: StreamId,
         replies: mpsc::Sender<HeartbeatReply>,
@@ -57,7 +57,7 @@ enum TaskResult {
     Decided(Box<FinishedDecision>),
 }
 
-/// The threads for work that grows with the cluster, and would delay heartbeats on the driver's thread.
+/// The runtimes for work that grows with the cluster size. On the driver's thread, such work would delay heartbeats.
 pub(crate) struct Workers {
     pub decisions: Handle,
     /// Streams metadata to the brokers, and collects the sizes of their replicas.
@@ -84,8 +84,8 @@ pub(crate) struct Driver {
 }
 
 impl Driver {
-    /// Runs until all senders of inputs are gone. `config.cluster_id` is filled in once the cluster
-    /// is known; until then this controller is not active.
+    /// Runs the driver until all senders of `inputs` are dropped. The driver sets `config.cluster_id` once the cluster
+    /// id is known, and this controller cannot become active before that.
     pub async fn run(
         quorum: Arc<Quorum>,
         config: ActorConfig,
@@ -173,7 +173,8 @@ impl Driver {
         if self.actor.is_none() || term == self.leads_in_term {
             return;
         }
-        // End the previous leadership first, even if this controller leads again: another may have led in between.
+        // End the previous leadership first, even if this controller is the leader in the new term too, because another
+        // controller may have led in between.
         if self.leads_in_term.is_some() {
             self.step(Event::LeadershipLost);
         }
@@ -196,8 +197,8 @@ impl Driver {
         }
     }
 
-    /// Collects the features and initial users of the controllers. Returns early if the cluster
-    /// already exists and this controller had not yet replayed its log.
+    /// Collects the controllers' features and initial users, which are needed to form a new cluster. Returns early if
+    /// replaying the metadata log shows that the cluster already exists.
     async fn survey_for_new_cluster(&mut self) {
         let quorum = self.quorum.clone();
         let mut versions = quorum.feed().watch_version();
@@ -311,7 +312,7 @@ impl Driver {
                 }
             }
             Effect::RespondToHeartbeat { stream, reply } => {
-                // The response is dropped if the broker's queue is full. The broker's session continues.
+                // Drop the response if the broker's queue is full. That does not end the broker's session.
                 if let Some((replies, _)) = self.streams.get(&stream)
                     && replies.try_send(reply).is_err()
                 {

@@ -1,4 +1,5 @@
-//! Resolves the IP addresses of controllers and brokers, for which the connection limiter reserves connections.
+//! Resolves the IP addresses of controllers and brokers, so that the connection limiter can reserve connections for
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,7 +13,7 @@ use crate::raft::Quorum;
 
 /// How often to look for new nodes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often names are resolved again. Containers may get new addresses.
+/// How often host names are resolved again. This is needed because a container's IP address may change.
 const RESOLVE_EVERY: Duration = Duration::from_secs(30);
 /// The timeout for resolving one host name, after which the next name is tried.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -54,7 +55,7 @@ mod tests {
 
     #[tokio::test]
     async fn addresses_are_taken_as_they_are_names_resolved_and_the_unknown_kept() {
-        // Longer than a name may be, so that no resolver is asked.
+        // This name exceeds the length limit of DNS, so resolving it fails without a network request.
         let unknown = "no".repeat(200);
         let hosts = ["192.0.2.7".to_owned(), "localhost".to_owned(), unknown.clone()].into();
         let old: IpAddr = [192, 0, 2, 9].into();

@@ -38,7 +38,8 @@ impl LoadSurvey {
         LoadSurvey { security, last: Arc::default() }
     }
 
-    /// The sizes from all brokers that respond. A partition's size is that of its largest reported replica.
+    /// Returns the replica sizes and disk usage of all brokers that respond. A partition's size is the size of its
+    /// largest reported replica.
     pub async fn figures(&self, image: &MetadataImage) -> Arc<LoadFigures> {
         if let Some((at, figures)) = &*self.last.lock()
             && at.elapsed() < VALID_FOR

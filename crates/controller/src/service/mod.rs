@@ -1,9 +1,8 @@
 //! The controllers' gRPC interface, and the task that drives the actor.
 //!
-//! Connections of other nodes are handled on Raft's thread, so that a vote never waits for a
-//! decision. The actor has its own thread. A handler converts the request, passes it on, waits, and
-//! converts the response. Connections that speak Kafka's protocol are handed over to threads of the
-//! crate `net`.
+//! Connections from other nodes are handled on Raft's thread. The actor has its own thread, so that a vote never waits
+//! for a decision. A gRPC handler converts its request, passes it to the driver, waits, and converts the response.
+//! Connections that use the Kafka protocol are handed over to the threads of the crate `net`.
 
 mod audit_log;
 mod controller_service;

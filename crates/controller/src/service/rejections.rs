@@ -33,7 +33,7 @@ async fn ask<R: Request>(quorum: &Quorum, principal: &str, request: &R) -> R::Re
     R::Response::decode(&mut Reader::new(reply.body), 0).unwrap()
 }
 
-/// A quorum whose metadata denies alice an operation on the cluster.
+/// Starts a quorum whose ACLs allow everything, except that alice is denied `operation` on the cluster.
 async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
     let (home, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
     let (node_id, directory_id) = (BrokerId(1), DirectoryId(Uuid([5; 16])));
@@ -81,7 +81,7 @@ async fn grpc_methods_require_cluster_action() {
     let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
     for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_rejected) in [("alice", true), ("bob", false)] {
-            // The request body is empty, so an authorized request fails in the service, with another code.
+            // The request body is empty, so an authorized request fails too, but not with `PermissionDenied`.
             let request = http::Request::post(*path).extension(Caller::of(Principal::User(user.into())));
             let response = routes.call(request.body(Body::empty()).unwrap()).await.unwrap();
             let code = Status::from_header_map(response.headers()).map(|status| status.code());

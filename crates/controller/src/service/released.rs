@@ -1,6 +1,6 @@
-//! Serves `Administer`, the earlier form of `Forward`, for brokers of earlier versions. The request
-//! is converted to a Kafka request, and the Kafka response to the earlier reply. These brokers have
-//! already authorized the client.
+//! Serves the gRPC method `Administer`, which brokers of earlier releases use instead of `Forward`. The request is
+//! converted to a Kafka request, and the Kafka response to an `AdministerReply`. The sending broker has already
+//! authorized the client.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest};
@@ -31,8 +31,8 @@ fn text(value: &str) -> Str {
 
 pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
     let sender = reference(sender(request.sender.as_ref())?);
-    // Each Kafka API version below can carry every field of `Administer`. In the chosen version of CreateTopics, the
-    // response contains no topic configs.
+    // Each Kafka API version below is chosen so that it can carry every field of `Administer`. CreateTopics uses
+    // version 4, whose response contains no topic configs.
     let (version, request) = match request.operation.as_ref().ok_or(ConvertError::Missing("operation"))? {
         Operation::CreateTopics(r) => (4, KafkaRequest::CreateTopics(create_topics(r))),
         Operation::DeleteTopics(r) => (6, KafkaRequest::DeleteTopics(delete_topics(r)?)),
@@ -128,7 +128,8 @@ fn incremental_alter_configs(request: &pb::AlterConfigs) -> Result<IncrementalAl
     Ok(IncrementalAlterConfigsRequest { resources, validate_only: request.validate_only })
 }
 
-/// The names of the request's items, for an error that applies to all of them.
+/// Returns the names of the topics or config resources in the request. They are needed to repeat a request-level error
+/// for each item.
 pub(super) fn item_names(request: &pb::AdministerRequest) -> Vec<String> {
     match &request.operation {
         None => Vec::new(),

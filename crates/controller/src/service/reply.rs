@@ -37,7 +37,8 @@ pub(super) fn not_decided(reason: NotDecided, active: Option<&str>) -> Status {
     }
 }
 
-/// The status for a reply whose type does not match the request. This internal error must not look like a result.
+/// Builds the gRPC status for a reply whose type does not match the request. Such a reply is a bug, so it is reported
+/// as `INTERNAL` and not as a Kafka error code.
 pub(super) fn mismatched(reply: &Reply) -> Status {
     tracing::error!(?reply, "the controller returned the response to a different request");
     Status::internal("the controller responded to a different request")

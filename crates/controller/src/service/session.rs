@@ -17,8 +17,8 @@ const MAX_QUEUED_REPLIES: usize = 16;
 
 pub(super) type Replies = Pin<Box<dyn Stream<Item = Result<pb::BrokerHeartbeatReply, Status>> + Send>>;
 
-/// Runs a session stream: passes heartbeats to the driver until either side ends it. `ended` is the
-/// status that the broker gets if the driver ends it.
+/// Starts a task that passes a broker's heartbeats to the driver until either side closes the stream. Returns the
+/// stream of responses, which ends with the status that `ended` returns.
 pub(super) async fn open(
     stream: StreamId,
     heartbeats: Streaming<pb::BrokerHeartbeat>,
@@ -42,7 +42,7 @@ pub(super) async fn open(
     Ok(Box::pin(responses.chain(last)))
 }
 
-/// Passes heartbeats on until the broker ends the stream or sends a malformed one.
+/// Passes heartbeats to the driver until the broker closes the stream or sends a malformed heartbeat.
 async fn forward_heartbeats(
     stream: StreamId,
     mut heartbeats: Streaming<pb::BrokerHeartbeat>,

@@ -1,4 +1,4 @@
-//! Tells the driver which features the controllers support, and what time their clocks show.
+//! Polls the controllers for their supported features and wall clocks, and passes the results to the driver.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -17,8 +17,9 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of updates that are queued for a watcher.
 pub(super) const MAX_QUEUED_UPDATES: usize = 4;
 
-/// Streams metadata updates to a watcher, starting from the watcher's version. Stops when the watcher disconnects, or
-/// when this controller's store stalls, because only the other controllers receive new entries then.
+/// Streams metadata updates to a watcher, such as a broker, starting from the watcher's version. Stops when the watcher
+/// disconnects. Also stops when this controller's store stalls, so that the watcher switches to a controller that still
+/// receives new entries.
 pub(super) async fn feed_watcher(quorum: Arc<Quorum>, request: pb::WatchMetadataRequest, updates: Updates) {
     if let Some(position) = request.position
         && let Err(status) = check_history(&quorum, position.into()).await
@@ -59,7 +60,7 @@ async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<()
     let ancestry = || quorum.feed().image().ancestry_of(position);
     let mut versions = quorum.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
-    // The outcome is checked below.
+    // Ignore a timeout, because the ancestry is checked again below.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
     if ancestry() != Ancestry::Contained && !quorum.confirm_leadership().await {
         return Err(reply::not_active(quorum.state().leader_address.as_deref()));

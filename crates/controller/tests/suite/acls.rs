@@ -1,4 +1,4 @@
-//! CreateAcls, DeleteAcls and UnregisterController.
+//! Tests of CreateAcls, DeleteAcls and UnregisterController.
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Outcome, Reply};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
@@ -18,7 +18,7 @@ fn world() -> World {
     world
 }
 
-/// Allows bob to read a topic.
+/// Builds an ACL that allows bob to read `topic`.
 pub fn reading(topic: &str) -> AclCreation {
     AclCreation {
         resource_type: 2,
@@ -47,7 +47,7 @@ fn create(world: &mut World, creations: Vec<AclCreation>) -> Outcome {
     world.run(&world.forwarded(3, KafkaRequest::CreateAcls(CreateAclsRequest { creations })))
 }
 
-/// The error code and the number of matches of each filter.
+/// Sends DeleteAcls, and returns the error code and the number of matching ACLs for each filter.
 fn delete(world: &mut World, filters: Vec<DeleteAclsFilter>) -> Vec<(i16, usize)> {
     let outcome = world.run(&world.forwarded(3, KafkaRequest::DeleteAcls(DeleteAclsRequest { filters })));
     let Reply::Forwarded(Ok(KafkaResponse::DeleteAcls(response))) = outcome.reply else { panic!("{outcome:?}") };

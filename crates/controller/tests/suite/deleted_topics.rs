@@ -1,5 +1,5 @@
-//! The transcripts' steps for remote logs, restores and deleted topics, and tests of the cases that transcripts cannot
-//! express.
+//! Parses the steps in `tests/transcripts` that concern remote logs, restores and deleted topics. Also tests the cases
+//! that a transcript cannot express.
 
 use raftsman_controller::decide::{AlterRemoteLogs, ClusterSettings, KafkaRequest, Reply, ReportRemovals, Request};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
@@ -18,7 +18,7 @@ fn given(words: &[&str], key: &str) -> Option<i32> {
     pairs(words).into_iter().find(|(name, _)| *name == key).map(|(_, value)| number(value))
 }
 
-/// The id of the deleted topic with this name, or else of the live one.
+/// Returns the id of the deleted topic with this name. Falls back to the live topic, and then to an unknown id.
 fn id_of(world: &World, name: &str) -> TopicId {
     let deleted = world.image.deleted_topics.values().find(|deleted| &*deleted.topic.name == name);
     deleted
@@ -42,7 +42,8 @@ pub fn with_source(name: &str, partitions: i32, settings: &[(&str, &str)], sourc
 
 pub fn request(world: &World, words: &[&str]) -> Request {
     match words[0] {
-        // `remote t-0 based-on=0 end=5 tiered`, without `end` to remove it, or `remote t-0 start=3`
+        // `remote t-0 based-on=0 end=5 tiered` replaces the remote log of `t-0`, or removes it if `end` is omitted.
+        // `remote t-0 start=3` advances its start offset.
         "remote" => {
             let (topic, partition) = topic_partition(words[1]);
             let state = world.partition(topic, partition);
@@ -56,7 +57,8 @@ pub fn request(world: &World, words: &[&str]) -> Request {
             let requests = vec![RemoteLogRequest { at: world.at(topic, partition), leader_epoch, change }];
             Request::AlterRemoteLogs(AlterRemoteLogs { sender, requests })
         }
-        // `restore t id=1 epoch=4 end=5 restoring producers=45 cleanup.policy=compact`: producer ids up to 2⁴⁵.
+        // `restore t id=1 epoch=4 end=5 restoring producers=45
+        // cleanup.policy=compact` restores `t` from a backup. `producers=45` sets the backup's next producer id to 2⁴⁵.
         "restore" => {
             let partition =
                 RestoredPartition { leader_epoch: LeaderEpoch(given(words, "epoch").unwrap()), log: log(words) };
@@ -69,12 +71,12 @@ pub fn request(world: &World, words: &[&str]) -> Request {
             let topic = with_source(words[1], given(words, "partitions").unwrap_or(1), &settings, &source);
             world.create_topic(CreatableTopic { replication_factor: 2, ..topic }, false)
         }
-        // `undelete t`, or `undelete t as u`
+        // `undelete t` undeletes topic `t`. `undelete t as u` also renames it to `u`.
         "undelete" => {
             let source = TopicSource::Deleted(id_of(world, words[1]));
             world.create_topic(with_source(words[words.len() - 1], -1, &[], &source), false)
         }
-        // `lost 1 t-0`: broker 1 does not have the files.
+        // `lost 1 t-0`: broker 1 reports that it no longer has the files of `t-0`.
         "lost" => {
             let (topic, partition) = topic_partition(words[2]);
             let at = TopicIdPartition { topic_id: id_of(world, topic), partition };

@@ -1,5 +1,5 @@
-//! Records are written only under a finalized level, and a level is finalized only if all nodes
-//! support it.
+//! Tests that a new record type is written only once its feature level is finalized, and that a level is finalized only
+//! if all nodes support it.
 
 use raftsman_controller::decide::{
     ClusterSettings, Controllers, KafkaRequest, KafkaResponse, Outcome, RegisterBroker, Reply, Request,
@@ -22,7 +22,8 @@ fn without(feature: &str) -> Vec<FeatureRange> {
     features::supported().into_iter().filter(|(name, _, _)| &**name != feature).collect()
 }
 
-/// The controllers' feature reports. Controller 1 runs the current release.
+/// Builds the feature reports of two controllers. Controller 1 runs the current release, and controller 2 reports
+/// `second`.
 fn controllers(second: Report) -> Controllers {
     Controllers([(BrokerId(1), Some(features::supported())), (BrokerId(2), second)].into())
 }

@@ -1,4 +1,5 @@
-//! Requests that contradict themselves or exceed a limit are rejected with their cause, and change nothing.
+//! Tests that requests that contradict themselves or exceed a limit change nothing, and that their errors name the
+//! cause.
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, RegisterBroker, Request};
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -9,7 +10,7 @@ use raftsman_types::DirectoryId;
 
 use crate::support::{World, new_topic, registration, text};
 
-/// One broker, and the topic `t`.
+/// Creates a cluster with one broker and the topic `t`.
 fn world() -> World {
     let mut world = World::new(ClusterSettings::default());
     world.start(1);

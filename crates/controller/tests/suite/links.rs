@@ -1,4 +1,4 @@
-//! AlterLink, and what other requests may do to mirror topics.
+//! Tests of AlterLink, and of the restrictions that mirror topics impose on other requests.
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply};
 use raftsman_metadata::LinkState::{
@@ -38,7 +38,7 @@ pub fn request(action: &'static str, topics: &[&'static str]) -> AlterLinkReques
     }
 }
 
-/// Sends the request, and checks that the records survive the metadata log and a snapshot.
+/// Sends the request, and checks that the resulting records round-trip through the log encoding and through a snapshot.
 fn send(world: &mut World, request: AlterLinkRequest) -> AlterLinkResponse {
     let outcome = world.run(&world.forwarded(0, KafkaRequest::AlterLink(request)));
     assert!(!format!("{outcome:?}").contains("hunter2"));
@@ -81,7 +81,8 @@ fn mirror(world: &World) -> &Mirror {
     &world.image.mirrors[&world.at("orders", 0).topic_id]
 }
 
-/// Reports progress as the link coordinator does, and returns the resulting state.
+/// Asks to move the mirror topic `orders` to `state`, as the link coordinator does, and returns the resulting state.
+/// `change` modifies the update before it is sent.
 fn advance(world: &mut World, state: LinkState, change: fn(&mut MirrorUpdate)) -> LinkState {
     let leader_epoch = world.partition("orders", 0).leader_epoch.0;
     let ends = vec![UpdatedEnd { leader_epoch, end_offset: 7, source_end_offset: 9, open_transactions: vec![3] }];
@@ -227,7 +228,8 @@ fn a_rewind_returns_to_the_later_of_both_clusters_switches() {
             (LinkState::Stopping, Following)
         );
 
-        // A failover before the truncation must not mistake the diverged records for records of the source.
+        // If a failover happens before the rewind has truncated the log, the diverged local records must not be
+        // mistaken for records from the source cluster.
         send(world, request("failover", &[]));
         advance(world, Aborting, |update| update.ends[0].end_offset = 20);
         assert_eq!(mirror(world).ends[0].offset, common_end);
@@ -284,7 +286,7 @@ fn a_forced_resume_affects_only_named_or_failed_topics() {
     }
 }
 
-/// Sends the updates for these topics in one request, and returns the states of `a`, `b` and `orders`.
+/// Asks to move `topics` to `state` in one request, and returns the resulting states of `a`, `b` and `orders`.
 fn advance_all(world: &mut World, state: LinkState, topics: &[&str]) -> [LinkState; 3] {
     let update = |name: &&str| {
         let (topic_id, leader_epoch) = (world.at(name, 0).topic_id, world.partition(name, 0).leader_epoch.0);

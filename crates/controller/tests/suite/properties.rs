@@ -56,8 +56,8 @@ fn check_elections(before: &MetadataImage, after: &MetadataImage) {
     }
 }
 
-/// Moves and their cancellation never cost a leader or committed records, unless the topic allows
-/// unclean elections.
+/// Checks that starting or cancelling a reassignment leaves no partition leaderless. Also checks that it loses no
+/// committed records, unless the topic allows unclean elections.
 fn check_move(before: &MetadataImage, after: &MetadataImage) {
     for change in MetadataDelta::between(before, after).partitions {
         let (Some(old), Some(now)) = (change.before, change.after) else { panic!("{} came or went", change.at) };
@@ -143,7 +143,8 @@ fn run_operations(ops: &[Op], min_isr: i32) {
         let Some(request) = request(&world, op) else { continue };
         let before = world.image.clone();
         run_checked(&mut world, &request);
-        // An ISR expansion may complete a reassignment.
+        // Skip the election check for ISR changes. An ISR expansion may complete a reassignment, and cleanly elect a
+        // replica that was not in the previous ISR.
         if !matches!(op, Op::Isr { .. }) {
             check_elections(&before, &world.image);
         }
@@ -265,7 +266,7 @@ fn a_large_change_is_cut_into_entries_that_are_each_valid() {
     assert!(outcome.entries.len() > 2);
     let version_before = world.image.version;
     run_checked(&mut world, &again);
-    // The broker epoch is the version of the last entry, which holds the registration.
+    // The broker epoch is the metadata version after the last entry, because that entry holds the registration.
     assert_eq!(world.image.broker_epoch(BrokerId(3)), Some(BrokerEpoch(world.image.version as i64)));
     assert_eq!(world.image.version, version_before + outcome.entries.len() as u64);
 }

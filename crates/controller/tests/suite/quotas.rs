@@ -1,4 +1,4 @@
-//! AlterClientQuotas.
+//! Tests of AlterClientQuotas.
 
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
@@ -10,7 +10,7 @@ const ADDRESSES: &[(&str, Option<&str>)] = &[("ip", None)];
 const PRODUCE: &str = "producer_byte_rate";
 const TIME: &str = "request_percentage";
 
-/// Alters quotas, and returns the results and the number of records.
+/// Sends AlterClientQuotas, and returns the response as text and the number of metadata records written.
 fn alter(world: &mut World, changes: &[QuotaChange<'_>]) -> (String, usize) {
     let outcome = world.run(&world.forwarded(1, KafkaRequest::AlterClientQuotas(alter_quotas(changes))));
     (text::reply(&outcome.reply).join("; "), outcome.records().count())

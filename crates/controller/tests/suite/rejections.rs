@@ -1,8 +1,8 @@
-//! Every permission that a forwarded request needs, denied one at a time.
+//! Tests the authorization of forwarded requests by denying each required permission in turn.
 //!
-//! A row has the denied permissions, the request, and the expected response. If a row has several permissions, any one
-//! of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for the cluster. Each request is also
-//! sent by a caller without any permission.
+//! Each `table!` row has the permissions to deny, the request, and the expected rejection. If a row has several
+//! permissions, holding any one of them is enough to be authorized. The error codes are Kafka's authorization failures:
+//! 29 for topics, 30 for groups, 31 for the cluster. Each request is also sent by a caller without any permission.
 
 use std::cell::RefCell;
 
@@ -32,7 +32,7 @@ use crate::support::users::{alter_users, create_token, expire_token, renew_token
 use crate::support::{World, alter_quotas, new_topic};
 use crate::users::issue;
 
-/// The user of [`World::forwarded`].
+/// The user as whom [`World::forwarded`] sends requests.
 const CLIENT: &str = "alice";
 
 const C: Resource<'static> = Resource::Cluster;
@@ -43,7 +43,7 @@ const G: Resource<'static> = Resource::Group("readers");
 
 type Right = (Operation, Resource<'static>);
 
-/// Two brokers, and `orders` with one replica.
+/// Creates a cluster with two brokers and the topic `orders`, which has one replica.
 fn world() -> World {
     let mut world = World::new(ClusterSettings::default());
     world.start(1).start(2);
@@ -61,8 +61,8 @@ fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Req
     (response, !outcome.entries.is_empty())
 }
 
-/// Checks a row: without the permissions, the request is denied and yields no records. The request is allowed if the
-/// client keeps one of the permissions, or if they are denied to another user.
+/// Checks that the request is denied, and writes no records, if the client lacks all `permissions`. Also checks that
+/// the request is allowed if the client keeps any one of them, or if they are denied only to another user.
 fn check(world: &mut World, permissions: &[Right], request: &Request, is_rejection: fn(&KafkaResponse) -> bool) {
     let (response, has_records) = decide(world, CLIENT, permissions, request);
     assert!(is_rejection(&response) && !has_records, "without {permissions:?}: {response:?}, records: {has_records}");
@@ -80,8 +80,8 @@ thread_local! {
     static WALKED: RefCell<Vec<ApiKey>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Sends a request without any permission, in every version that can encode it. There must be no records, and the same
-/// response as for a topic that does not exist.
+/// Sends a request as a caller without any permission, in every version that can encode it. Checks that no records are
+/// written, and that the response does not reveal whether the topic `orders` exists.
 fn walk<R: raftsman_protocol::Request>(world: &mut World, request: &R) {
     WALKED.with_borrow_mut(|walked| walked.push(R::KEY));
     world.authorizer = Authorizer::standard(AuthorizerSettings::default());
@@ -170,7 +170,7 @@ fn topics() {
         [(Delete, C), (Delete, T), (Describe, T)], DeleteTopics 6 by_id()
             => |r| r.responses[0].error_code == 29 && r.responses[0].name.is_none();
     }
-    // Errors other than authorization failures must not reveal a topic either.
+    // Invalid requests, such as one that names a topic twice, must not reveal whether the topic exists either.
     for once in [by_name("orders"), by_id()] {
         walk(
             &mut world,

@@ -6,13 +6,13 @@ use raftsman_types::BrokerId;
 
 use crate::support::{World, new_topic, registration};
 
-/// An origin that marks all current broker registrations as made by Kafka.
+/// Returns a `KafkaOrigin` under which all current broker registrations appear to have been made by Kafka.
 fn origin(world: &World) -> KafkaOrigin {
     KafkaOrigin { metadata_version: 21, kraft_version: 0, quorum_epoch: 1, first_version: world.image.version + 1 }
 }
 
-/// Kafka has registered brokers 1 and 2, and both are in sync. `min.insync.replicas` is 2, so one broker alone cannot
-/// commit records.
+/// Creates a cluster that was just taken over from Kafka, with brokers 1 and 2 in the ISR of topic `t`.
+/// `min.insync.replicas` is 2, so one broker alone cannot commit records.
 fn taken_over() -> World {
     let mut world = World::new(ClusterSettings::default());
     world.start(1).start(2);

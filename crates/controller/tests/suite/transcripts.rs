@@ -1,8 +1,8 @@
-//! Steps and the exact records they decide. `UPDATE_TRANSCRIPTS=1` rewrites the files: review the
-//! difference.
+//! Golden-file tests. Each file in `tests/transcripts` lists requests (steps) and the exact records that the controller
+//! decides for them. `UPDATE_TRANSCRIPTS=1` rewrites the files; review the diff afterwards.
 //!
-//! A line that starts with `>` is a step, `#` a comment; what follows a step up to the next is what
-//! it decided (`+` a record, `=` a reply, `-` the cut between two entries).
+//! A line that starts with `>` is a step, and `#` starts a comment. The lines after a step are its expected output: `+`
+//! is a record, `=` is a reply, and `-` separates two log entries.
 
 use std::path::Path;
 
@@ -38,7 +38,7 @@ pub(crate) fn number(text: &str) -> i32 {
     text.parse().expect("a number")
 }
 
-/// `topic-partition`.
+/// Parses a name such as `t-0` into its topic and partition index.
 pub(crate) fn topic_partition(text: &str) -> (&str, i32) {
     let (topic, partition) = text.rsplit_once('-').expect("topic-partition");
     (topic, number(partition))
@@ -48,8 +48,8 @@ pub(crate) fn pairs<'a>(words: &'a [&'a str]) -> Vec<(&'a str, &'a str)> {
     words.iter().filter_map(|word| word.split_once('=')).collect()
 }
 
-/// `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written damaged=t-0 missing=t-1
-/// generation=5 stopped-in=3`
+/// Parses a step such as `register 1 start=2 rack=a disk=1 failed=1 clean boot=b written damaged=t-0 missing=t-1
+/// generation=5 stopped-in=3`.
 fn register(world: &World, words: &[&str]) -> Request {
     let id = number(words[1]);
     let given = |key: &str| pairs(words).into_iter().find(|(k, _)| *k == key).map(|(_, value)| value.to_owned());
@@ -93,7 +93,8 @@ fn register(world: &World, words: &[&str]) -> Request {
     Request::RegisterBroker(request)
 }
 
-/// `configs topic t set key=value` with `set`, `delete`, `append`, `subtract` or `replace`.
+/// Parses a step such as `configs topic t set key=value`. The operation is `set`, `delete`, `append`, `subtract` or
+/// `replace`.
 fn configs(world: &World, words: &[&str]) -> Request {
     let (resource_type, name, rest) = match words[1] {
         "topic" => (2, words[2], &words[3..]),
@@ -121,7 +122,8 @@ fn configs(world: &World, words: &[&str]) -> Request {
     world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(request))
 }
 
-/// `create t partitions=3 replicas=2 retention.ms=5`, or `create t by-hand=1,2/2,1`
+/// Parses a step such as `create t partitions=3 replicas=2 retention.ms=5`, or `create t by-hand=1,2/2,1` for a manual
+/// replica assignment.
 fn create(world: &World, words: &[&str], validate_only: bool) -> Request {
     let mut topic = new_topic(words[1], -1, -1, &[]);
     for (key, value) in pairs(&words[2..]) {
@@ -142,7 +144,7 @@ fn create(world: &World, words: &[&str], validate_only: bool) -> Request {
     world.create_topic(topic, validate_only)
 }
 
-/// `grow t 5`, or `grow t 5 by-hand=1,2/2,1`
+/// Parses a CreatePartitions step such as `grow t 5`, or `grow t 5 by-hand=1,2/2,1` for a manual replica assignment.
 fn grow(world: &World, words: &[&str]) -> Request {
     let (name, count) = (Str::copy_from(words[1]), number(words[2]));
     let by_hand = pairs(words).into_iter().find(|(key, _)| *key == "by-hand");
@@ -154,7 +156,8 @@ fn grow(world: &World, words: &[&str]) -> Request {
     world.forwarded(3, KafkaRequest::CreatePartitions(request))
 }
 
-/// `elect preferred t-0 t-1`, `elect unclean` for all partitions
+/// Parses a step such as `elect preferred t-0 t-1`. A step without partitions, such as `elect unclean`, applies to all
+/// partitions.
 fn elect(world: &World, words: &[&str]) -> Request {
     let places = words[2..].iter().map(|word| topic_partition(word));
     let topics: Vec<TopicPartitions> = places
@@ -168,7 +171,7 @@ fn elect(world: &World, words: &[&str]) -> Request {
     world.forwarded(2, KafkaRequest::ElectLeaders(request))
 }
 
-/// `move t-0 4,2,3`, `move t-0 same-size 4,2`, or `cancel t-0`
+/// Parses a reassignment step such as `move t-0 4,2,3`, `move t-0 same-size 4,2` or `cancel t-0`.
 fn reassign(world: &World, words: &[&str]) -> Request {
     let (name, partition_index) = topic_partition(words[1]);
     let replicas = (words[0] == "move").then(|| numbers(words[words.len() - 1]));
@@ -181,7 +184,8 @@ fn reassign(world: &World, words: &[&str]) -> Request {
     world.forwarded(1, KafkaRequest::AlterPartitionReassignments(request))
 }
 
-/// `features upgrade metadata.version=30`, with `upgrade`, `safe` or `unsafe`
+/// Parses a step such as `features upgrade metadata.version=30`. For a downgrade, the second word is `safe` or
+/// `unsafe`.
 fn features(world: &World, words: &[&str]) -> Request {
     let upgrade_type = match words[1] {
         "upgrade" => 1,
@@ -208,7 +212,8 @@ fn alter_isr(world: &World, words: &[&str]) -> Request {
             "partition-epoch" => request.partitions[0].partition_epoch.0 += number(value),
             "intact" => request.partitions[0].intact_replica = Some(raftsman_types::BrokerId(number(value))),
             "log-epoch" => request.partitions[0].log_epoch = Some(raftsman_types::LeaderEpoch(number(value))),
-            // Shifts the broker epoch of the leader, or of all other ISR members.
+            // The key `leaders-broker-epoch` adds `value` to the leader's broker epoch. Any other key adds it to the
+            // broker epochs of the other ISR members.
             _ => {
                 let leader = request.sender.broker;
                 let members = request.partitions[0].new_isr.iter_mut();
@@ -256,7 +261,7 @@ fn request(world: &World, line: &str) -> Request {
         }
         "record-generations" => Request::RecordGenerations,
         "rebalance" => Request::RebalanceLeaders,
-        // `balance t-0=4,2,3`: the balancer has planned these replicas.
+        // `balance t-0=4,2,3`: the balancer proposes to move `t-0` to brokers 4, 2 and 3.
         "balance" => {
             let moves = pairs(&words).into_iter().map(|(name, replicas)| {
                 let (topic, partition) = topic_partition(name);

@@ -1,4 +1,5 @@
-//! SCRAM users, first users and delegation tokens. The error codes are Kafka's.
+//! Tests of SCRAM users, initial users and delegation tokens. Numbers in assertions are Kafka error codes unless they
+//! are durations or counts.
 
 use std::sync::Arc;
 
@@ -23,14 +24,14 @@ fn ask(world: &mut World, caller: Caller, request: KafkaRequest) -> KafkaRespons
     response
 }
 
-/// The error code for each user, in the order of their names.
+/// Sends AlterUserScramCredentials, and returns each user's error code, ordered by user name.
 fn alter(world: &mut World, deleted: &[(&str, i8)], set: &[(&str, i8, i32)]) -> Vec<i16> {
     let response = ask(world, user("admin"), alter_users(deleted, set));
     let KafkaResponse::AlterUserScramCredentials(response) = response else { panic!("{response:?}") };
     response.results.iter().map(|result| result.error_code).collect()
 }
 
-/// The milliseconds until the token expires, or the error code.
+/// Sends a delegation token request, and returns the milliseconds until the token expires, or the error code.
 fn change(world: &mut World, caller: Caller, request: KafkaRequest) -> Result<i64, i16> {
     let (code, expires) = match ask(world, caller, request) {
         KafkaResponse::CreateDelegationToken(r) => (r.error_code, r.expiry_timestamp_ms),
@@ -41,7 +42,7 @@ fn change(world: &mut World, caller: Caller, request: KafkaRequest) -> Result<i6
     if code == 0 { Ok(expires - world.wall_time.0) } else { Err(code) }
 }
 
-/// The HMAC of a token that `ann` has asked for.
+/// Creates a delegation token as the user `ann`, and returns the token's HMAC.
 pub fn issue(world: &mut World, request: KafkaRequest) -> Vec<u8> {
     let response = ask(world, user("ann"), request);
     let KafkaResponse::CreateDelegationToken(response) = response else { panic!("{response:?}") };

@@ -11,11 +11,11 @@ use crate::decide::context::{Draft, RequestError, rejection};
 /// The maximum number of partitions that one request may create. This is Kafka's limit.
 pub(in crate::decide) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
-/// The maximum number of replicas that one request may add to a topic. They have to fit into one entry
-/// of the metadata log.
+/// The maximum number of replicas that one request may add to a topic. All of a topic's new replicas have to fit into
+/// one entry of the metadata log.
 const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
 
-/// The maximum number of replicas of a partition. Kafka stores the number in 16 bits.
+/// The maximum number of replicas of a partition. Kafka stores the replication factor in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
 
 /// Checks that the partitions and replicas that a request adds to a topic are within the limits. `partition_budget` is
@@ -44,7 +44,7 @@ pub(in crate::decide) fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-/// Checks the replicas that an administrator has chosen for a partition. The messages are Kafka's.
+/// Validates the replicas that an administrator has assigned to a partition. The error messages match Kafka's.
 pub(in crate::decide) fn check_manual_assignment(
     image: &MetadataImage,
     partition: i32,
@@ -109,8 +109,9 @@ pub(in crate::decide) fn create(
     draft.push(MetadataRecord::CreatePartition { topic_id, partition, state });
 }
 
-/// Returns the initial state of a new partition. The ISR contains all replicas on active brokers, and the first of them
-/// that is not demoted leads. At least one replica must be on an active broker.
+/// Returns the initial state of a new partition. The ISR contains all replicas on active brokers, and there must be at
+/// least one such replica. The leader is the first ISR member whose broker is not demoted for being slow. If all ISR
+/// members are demoted, the first of them leads.
 pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();
     PartitionImage {

@@ -1,9 +1,10 @@
 //! The cluster balancer (`balancer.enable`), which moves replicas in small steps to even out the brokers' load.
 //!
-//! [`propose_moves`] plans the moves. Planning can be slow, so it runs outside the actor, and [`balance`] then starts
-//! the proposed moves that are still valid. Running moves are listed in the setting `balancer.moves`, so that the next
-//! active controller knows which reassignments belong to the balancer. The controller removes their throttles when they
-//! finish, and cancels them when the balancer is disabled.
+//! [`propose_moves`] plans the moves, which are partition reassignments. Planning can be slow, so it runs outside the
+//! controller actor. [`balance`] then starts the proposed moves that are still valid. Running moves are listed in the
+//! setting `balancer.moves`, so that the next active controller knows which reassignments belong to the balancer. The
+//! controller removes a move's replication throttle when the move finishes, and cancels all moves when the balancer is
+//! disabled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,8 +21,8 @@ use super::election::change_between;
 use super::reassignment::{cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The maximum number of partitions that one broker sends, and receives, concurrently. The moves share the broker's
-/// throttle, so too many would never catch up with their producers.
+/// The maximum number of concurrent moves that copy from one broker, and separately, that copy to one broker. The moves
+/// share the broker's replication throttle, so with too many moves the new replicas would never catch up.
 pub const MAX_MOVES_PER_BROKER: usize = 10;
 /// The maximum number of concurrent moves in a cluster of any size. At this limit, the value of `balancer.moves` still
 /// fits into a Kafka protocol string, even with the longest topic names.
@@ -41,7 +42,8 @@ struct Transfers {
 }
 
 impl Transfers {
-    /// Counts a move from `leader` to the `added` replicas. Returns false instead if one of them is at its limit.
+    /// Counts a move that copies from `leader` to the `added` replicas. Returns false and counts nothing if any of
+    /// these brokers has reached `MAX_MOVES_PER_BROKER`.
     fn admit(&mut self, leader: Option<BrokerId>, added: &[BrokerId]) -> bool {
         let is_full = |busy: &[BrokerId], id| busy.iter().filter(|it| **it == id).count() >= MAX_MOVES_PER_BROKER;
         let sender = leader.filter(|_| !added.is_empty());
@@ -58,12 +60,12 @@ impl Transfers {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProposedMove {
     pub at: TopicIdPartition,
-    /// The replicas that the plan is based on. If they have changed since, the move is dropped.
+    /// The partition's replicas when the move was planned. The move is dropped if the replicas have changed since.
     pub before: Vec<BrokerId>,
     pub after: Vec<BrokerId>,
 }
 
-/// Disk usage as reported by the brokers. Missing entries are unknown.
+/// Disk usage as reported by the brokers. A partition or broker has no entry if its usage is unknown.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LoadFigures {
     /// The size of one replica of each partition.
@@ -72,7 +74,8 @@ pub struct LoadFigures {
     pub disks: BTreeMap<BrokerId, (Space, u64)>,
 }
 
-/// Plans the next moves. Together with the running moves, they do not exceed the limits of the cluster or a broker.
+/// Plans the next moves. The planned and running moves together stay within `max_moves` for the cluster, and within
+/// [`MAX_MOVES_PER_BROKER`] for each broker.
 pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
     let most = max_moves(image).saturating_sub(moves_under_way(image));
     if most == 0 || image.demotions.keys().any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
@@ -126,7 +129,8 @@ fn broker(image: &MetadataImage, registration: &BrokerRegistration, figures: &Lo
     }
 }
 
-/// Whether every partition has a leader and all its replicas in sync, apart from those being added.
+/// Whether every partition has a leader and all its replicas in sync. Replicas that a reassignment is adding are
+/// ignored.
 fn is_fully_replicated(image: &MetadataImage) -> bool {
     let has_all = |state: &PartitionImage| {
         let is_in_sync = |id: &BrokerId| state.isr.contains(id) || state.adding_replicas.contains(id);
@@ -139,14 +143,14 @@ fn moving_state<'a>(image: &'a MetadataImage, at: &TopicPartition) -> Option<&'a
     image.topic_by_name(&at.topic)?.partition(at.partition).filter(|state| state.is_moving())
 }
 
-/// How many of the balancer's moves have not ended.
+/// Returns the number of reassignments that the balancer has started and that are still in progress.
 pub fn moves_under_way(image: &MetadataImage) -> usize {
     image.balancer().moves.iter().filter(|at| moving_state(image, at).is_some()).count()
 }
 
-/// Returns the balancer settings from this controller's server.properties that have yet to be stored as dynamic cluster
-/// settings. Empty if the balancer is disabled. Storing them tells brokers the throttle rate, and makes the next active
-/// controller use the same values.
+/// Returns the balancer settings from this controller's server.properties that are not yet stored as dynamic cluster
+/// settings. Returns nothing if the balancer is disabled. The settings are stored so that brokers learn the throttle
+/// rate, and so that the next active controller uses the same values.
 pub fn settings_to_adopt<'a>(
     image: &'a MetadataImage,
     file: &'a StaticSettings,
@@ -162,8 +166,8 @@ pub fn settings_to_adopt<'a>(
     keys.into_iter().filter(move |key| is_enabled && is_missing(key)).filter_map(|key| Some((key, file.get(key)?)))
 }
 
-/// Cleans up after moves that have ended, and starts proposed ones. If the balancer is off, cancels
-/// its moves instead.
+/// Removes the throttles of finished moves, and starts the `proposed` moves. If the balancer is disabled, starts
+/// nothing and cancels the running moves.
 pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[ProposedMove]) -> Decision<()> {
     let mut draft = Draft::new(context.image);
     for (key, value) in settings_to_adopt(context.image, &context.settings.file) {
@@ -213,8 +217,7 @@ fn start(context: &DecisionContext<'_>, draft: &mut Draft, proposal: &ProposedMo
     after.is_moving().then_some(at)
 }
 
-/// Cancels a partition's move. Returns false if that is impossible, because the old replicas cannot
-/// lead.
+/// Cancels a partition's move. Returns false, and changes nothing, if none of the original replicas can lead.
 fn cancel(context: &DecisionContext<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
     let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
     let Some(before) = topic.partition(at.partition) else { return true };
@@ -234,7 +237,7 @@ fn set_throttled_replicas(draft: &mut Draft, at: &TopicPartition, sending: &[Bro
     for (side, replicas) in [(ThrottledSide::Leader, sending), (ThrottledSide::Follower, receiving)] {
         let key = side.replicas().name();
         let before = draft.image().config(&resource, key).cloned().unwrap_or_default();
-        // Keep a wildcard, with which an administrator has throttled all replicas.
+        // Do not overwrite `*`, which an administrator has set to throttle all replicas of the topic.
         if before.trim() == "*" {
             continue;
         }

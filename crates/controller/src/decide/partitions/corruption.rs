@@ -1,4 +1,4 @@
-//! Handles a broker's report that its replica is corrupt. The report names an intact replica to lead.
+//! Handles a broker's report that its replica is corrupt. The report names an intact replica that should be the leader.
 
 use raftsman_metadata::{PartitionChange, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, ErrorCode};
@@ -8,9 +8,9 @@ use crate::decide::context::{DecisionContext, Draft};
 
 /// Returns the partition change for a corruption report, after which the `intact` replica is the leader.
 ///
-/// A corrupt leader stays in the ISR, because it repairs its log in place. A follower reports corruption only if it has
-/// to replicate the log again, so it leaves the ISR and the ELR. The leader epoch always increases, so that the leader
-/// cannot add that follower back based on its earlier acks.
+/// A corrupt leader stays in the ISR, because it repairs its log in place. A corrupt follower leaves the ISR and the
+/// ELR, because a follower reports corruption only if it has to replicate the log again. The leader epoch is always
+/// bumped, so that the leader cannot add the follower back to the ISR based on acks from before the corruption.
 pub(super) fn rely_on_intact(
     context: &DecisionContext<'_>,
     draft: &Draft,

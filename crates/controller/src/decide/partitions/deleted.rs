@@ -19,8 +19,8 @@ use crate::decide::context::{
     BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender, rejection,
 };
 
-/// The limits on deleted topics and partitions that are retained for undeletion. Above either limit, the oldest deleted
-/// topics expire early.
+/// The limits on the number of deleted topics, and of their partitions, that are retained for undeletion. Above either
+/// limit, the oldest deleted topics expire early.
 const MAX_KEPT_TOPICS: usize = 1_000;
 const MAX_KEPT_PARTITIONS: usize = 50_000;
 /// The maximum number of deleted topics' object storage prefixes that await cleanup. Further prefixes are not tracked,
@@ -31,10 +31,10 @@ const MAX_ABANDONED_PREFIXES: usize = 100_000;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
-    /// Replicas of deleted or undeleted topics whose files the sender does not have. An entry is ignored if the
-    /// partition epoch has changed, because the sender may have replicated the records again since.
+    /// The sender's replicas whose files are gone, in topics that are deleted or were undeleted. An entry is ignored if
+    /// its partition epoch is outdated, because the sender may have replicated the records again in the meantime.
     pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
-    /// Topics whose abandoned prefixes in object storage are now empty.
+    /// Deleted topics whose objects the sender has finished removing from object storage.
     pub emptied: Vec<TopicId>,
 }
 
@@ -43,7 +43,8 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
     let topic_id = topic.id;
     let deleted_at = context.wall_time;
     let retention_ms = context.settings.deleted_topic_retention_ms;
-    // Undeleting a topic has to fit into one log entry, like creating one.
+    // Retain the topic only if it is within the size limits for topic creation, because an undeletion also has to fit
+    // into one metadata log entry.
     let replication_factor = topic.partitions.values().map(|state| state.replicas.len()).max().unwrap_or(0);
     let fits = check_limits(topic.partitions.len(), replication_factor, MAX_PARTITIONS_PER_REQUEST).is_ok();
     if retention_ms > 0 && fits && features::has_remote_logs(draft.image()) {
@@ -56,7 +57,8 @@ pub(in crate::decide) fn delete(context: &DecisionContext<'_>, draft: &mut Draft
     draft.push(MetadataRecord::DeleteTopic { topic_id });
 }
 
-/// Records the deletion of a topic that a link has made writable, so that the link does not copy the topic again.
+/// If `topic` is a mirror topic that has become writable, records its deletion, so that its cluster link does not copy
+/// the topic from the source cluster again.
 fn record_deleted_mirror(draft: &mut Draft, topic: &TopicImage) {
     let image = draft.image();
     let Some(mirror) = image.mirrors.get(&topic.id).filter(|it| it.state.is_writable()) else { return };
@@ -74,8 +76,8 @@ fn abandon_prefix(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
     }
 }
 
-/// Permanently removes the deleted topics that have expired at `now`, if it is given, and the oldest deleted topics
-/// that exceed the limits.
+/// Permanently removes the oldest deleted topics in excess of `MAX_KEPT_TOPICS` or `MAX_KEPT_PARTITIONS`. If `now` is
+/// given, also removes the deleted topics that have expired by that time.
 pub(in crate::decide) fn expire(now: Option<WallTime>, draft: &mut Draft) {
     let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
     newest_first.stable_sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
@@ -176,7 +178,7 @@ pub(in crate::decide) fn undelete_topic(
     }
 }
 
-/// The deleted partitions whose records a broker is known to have.
+/// Returns the partitions of deleted topics whose records `broker` is known to have.
 pub(in crate::decide) fn held_by(image: &MetadataImage, broker: BrokerId) -> BTreeSet<TopicIdPartition> {
     let partitions = image.deleted_topics.iter().flat_map(|(topic_id, deleted)| {
         let held = deleted.topic.partitions.iter().filter(|(_, state)| state.holders().contains(&broker));

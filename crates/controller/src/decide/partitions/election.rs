@@ -11,17 +11,18 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::outage::Outage;
 use crate::decide::context::{DecisionContext, Draft};
 
-/// The desired leader and ISR of a partition. The election checks whether they are possible.
+/// The desired leader and ISR of a partition, as input to [`Election::change_for`].
 #[derive(Debug, Clone, Default)]
 pub(in crate::decide) struct Target {
     pub isr: Vec<BrokerId>,
     /// Replicas that may lack acknowledged records. They leave the ELR.
     pub unsure: Vec<BrokerId>,
-    /// Replicas that are known to lack records. These leave the ELR and cannot be the last known leader.
+    /// Replicas that are known to lack records. They leave the ELR and cannot be the last known leader.
     pub lost: Vec<BrokerId>,
     /// The broker whose registration causes this election.
     pub registering: Option<BrokerId>,
-    /// The replica to elect if possible. It is ignored unless it is in `isr`, may lead, and is not demoted.
+    /// The replica to elect if possible. It is ignored unless it is in `isr`, passes `Election::acceptable`, and is not
+    /// demoted.
     pub leader: Option<BrokerId>,
     /// Forces an unclean election if no clean one is possible, regardless of `unclean.leader.election.enable`.
     pub unclean: bool,
@@ -33,15 +34,15 @@ pub(in crate::decide) struct Target {
 /// The inputs of an election: the brokers that may lead, and the metadata.
 pub(in crate::decide) struct Election<'a> {
     pub context: &'a DecisionContext<'a>,
-    /// The partitions and settings as decided so far.
+    /// The metadata, including the changes that the current request has made so far.
     pub draft: &'a Draft,
     /// Whether a broker may become leader.
     pub acceptable: &'a dyn Fn(BrokerId) -> bool,
 }
 
 impl Election<'_> {
-    /// The change that gives the partition the wanted ISR, with the leader and ELR that follow from
-    /// it. `None` if nothing has to change.
+    /// Returns the change that gives the partition the ISR in `wanted`, and a leader and an ELR to match. Returns
+    /// `None` if nothing has to change.
     pub fn change_for(
         &self,
         topic: &TopicImage,
@@ -58,22 +59,23 @@ impl Election<'_> {
         }
         let mut change = change_between(topic, partition, before, &after)?;
         if is_unclean {
-            // The record marks an unclean election even if the partition was already recovering.
+            // Set the recovery state even if the partition was already recovering, because this field is what marks the
+            // record as an unclean election.
             change.recovery_state = Some(RecoveryState::Recovering);
         }
         Some(change)
     }
 
-    /// Returns the ISR size at which the ELR is cleared. If the ELR feature is at level 0, only the last in-sync
-    /// replicas stay eligible, as before KIP-966.
+    /// Returns the ISR size at or above which the ELR is cleared. If the ELR feature is disabled, that size is 1, so
+    /// that only the last in-sync replicas stay eligible, as before KIP-966.
     fn effective_min_isr(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         let image = self.draft.image();
         let level = image.features.get(features::ELIGIBLE_LEADER_REPLICAS_VERSION).copied().unwrap_or(0);
         if level == 0 { 1 } else { image.min_insync_replicas(topic, partition) }
     }
 
-    /// Computes the new ELR. Nothing is committed while the ISR is below the minimum, so a replica that
-    /// leaves such an ISR still has all committed records.
+    /// Computes the new ELR. The high watermark does not advance while the ISR is smaller than `min.insync.replicas`,
+    /// so a replica that leaves such an ISR still has all committed records.
     fn compute_elr(
         &self,
         topic: &TopicImage,
@@ -89,8 +91,8 @@ impl Election<'_> {
         before.replicas.iter().filter(|id| was_sure(id) && !isr.contains(id) && !is_unsure(id)).copied().collect()
     }
 
-    /// Tries the stages in order: ISR, ELR, last known leader, unclean election. Returns whether it
-    /// has elected a leader that may lack committed records.
+    /// Elects a leader and stores it in `after`. Tries in this order: the ISR, the ELR, the last known leader, an
+    /// unclean election. Returns whether the elected leader may lack committed records.
     fn elect(
         &self,
         topic: &TopicImage,
@@ -110,7 +112,8 @@ impl Election<'_> {
         after.elr =
             before.replicas.iter().copied().filter(|id| is_eligible(id) && !outage.is_proven_incomplete(*id)).collect();
         after.isr.clear();
-        // A reassignment may have taken the last leader's replica away.
+        // Keep the last known leader only if it still has the partition's records. For example, a reassignment may have
+        // removed its replica.
         let still_has_it = |id: &BrokerId| before.has_replica(*id) && !wanted.lost.contains(id);
         after.last_known_leader = before.leader.or(before.last_known_leader).filter(still_has_it);
         let Some(elected) = outage.elect(after) else { return false };
@@ -134,9 +137,9 @@ impl Election<'_> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
-    /// Returns a candidate's sort key, where the lowest is the best. Brokers that have just returned rank last, in the
-    /// order of their return, because clients take several seconds to reconnect to them. Among the other brokers,
-    /// demoted ones rank last, and those with fewer leaderships rank first.
+    /// Returns a candidate's sort key, where the lowest is the best. Brokers that have just rejoined the cluster rank
+    /// last, ordered by broker epoch, because clients take several seconds to reconnect to them. Among the other
+    /// brokers, demoted brokers rank last, and brokers that lead fewer partitions rank first.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
         if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)
@@ -145,8 +148,8 @@ impl Election<'_> {
         }
     }
 
-    /// Resets the directory assignment of replicas whose directories are missing, so that their brokers recreate them.
-    /// This is done once the partition has a leader to copy from.
+    /// Resets the directory assignment of each replica whose log directory is missing, so that its broker recreates the
+    /// replica. Called only once the partition has a leader to replicate from.
     fn forget_missing_directories(&self, partition: &mut PartitionImage) {
         let image = self.draft.image();
         for (index, id) in partition.replicas.clone().into_iter().enumerate() {
@@ -168,8 +171,8 @@ impl Election<'_> {
     }
 }
 
-/// The change between two states of a partition, apart from the epochs. A new leader gets a new
-/// leader epoch.
+/// Returns the change that turns `before` into `after`, or `None` if they differ at most in their epochs. The change
+/// bumps the leader epoch if the leader differs.
 pub(in crate::decide) fn change_between(
     topic: &TopicImage,
     partition: i32,
@@ -197,7 +200,7 @@ pub(in crate::decide) fn change_between(
     (!nothing).then_some(PartitionChange { topic_id: topic.id, partition, ..change })
 }
 
-/// All partitions that satisfy the condition, ordered by topic id and index.
+/// Returns all partitions that satisfy `condition`, ordered by topic id and partition index.
 pub(in crate::decide) fn partitions_where(
     image: &MetadataImage,
     condition: impl Fn(&PartitionImage) -> bool,
@@ -205,7 +208,7 @@ pub(in crate::decide) fn partitions_where(
     partitions_of(image.topics.values(), condition)
 }
 
-/// The partitions of these topics that satisfy the condition.
+/// Returns the partitions of `topics` that satisfy `condition`.
 pub(in crate::decide) fn partitions_of<'a>(
     topics: impl IntoIterator<Item = &'a Arc<TopicImage>>,
     condition: impl Fn(&PartitionImage) -> bool,
@@ -222,8 +225,8 @@ pub(in crate::decide) fn without(members: &[BrokerId], broker: BrokerId) -> Vec<
     members.iter().copied().filter(|id| *id != broker).collect()
 }
 
-/// Returns the log directory assigned to a broker's replica, or `None` if the broker has no replica. The ID is zero if
-/// the directory is not known.
+/// Returns the log directory of `broker`'s replica, or `None` if the broker has no replica. The directory is
+/// `DirectoryId::ZERO` if it is not known yet.
 pub(in crate::decide) fn directory_of(partition: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
     let at = partition.replicas.iter().position(|id| *id == broker)?;
     partition.directories.get(at).copied()
@@ -240,15 +243,15 @@ pub(in crate::decide) fn is_in_missing_directory(
     known.is_some_and(|(broker, directory)| broker.offline_directories.is_empty() && !broker.reaches(directory))
 }
 
-/// Whether the directory with a broker's replica has failed.
+/// Whether the log directory that holds `broker`'s replica of the partition has failed.
 pub(super) fn is_directory_offline(broker: &BrokerRegistration, partition: &PartitionImage) -> bool {
-    // If all directories have failed, the replica is offline even if its directory has not been reported yet.
+    // If all of the broker's directories have failed, the replica is offline even if its directory is not known yet.
     let all_offline = broker.directories.is_empty() && !broker.offline_directories.is_empty();
     all_offline || directory_of(partition, broker.id).is_some_and(|it| broker.offline_directories.contains(&it))
 }
 
-/// Returns the directory for a new replica if the broker has exactly one. Otherwise returns zero, and the broker
-/// chooses.
+/// Returns the log directory for a new replica: the only element of `directories`, if there is exactly one. Otherwise
+/// returns `DirectoryId::ZERO` (not assigned yet), which lets the broker choose.
 pub(in crate::decide) fn only_directory(directories: &[DirectoryId]) -> DirectoryId {
     match directories {
         [only] => *only,

@@ -1,4 +1,4 @@
-//! Tables of elections: the leader, ISR and ELR before and after.
+//! Table-driven election tests. Each case gives the leader, ISR and ELR before and after the election.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ fn ids(list: &[i32]) -> Vec<BrokerId> {
     list.iter().copied().map(BrokerId).collect()
 }
 
-/// The state of a partition with replicas 1, 2 and 3: ISR, ELR, leader, last known leader (0 for none).
+/// The state of a partition with replicas 1, 2 and 3, as (ISR, ELR, leader, last known leader). Broker id 0 means none.
 type State<'a> = (&'a [i32], &'a [i32], i32, i32);
 
 fn partition((isr, elr, leader, last_known): State<'_>) -> PartitionImage {

@@ -1,5 +1,5 @@
-//! Decisions about partitions: where replicas are, who leads, and who is in sync. Start reading with `election`, which
-//! the modules that change a leader or an ISR use.
+//! Decisions about partitions: where replicas are, who leads, and who is in sync. Start reading with `election`,
+//! because the other modules use it to change a leader or an ISR.
 
 pub(super) mod alter_partition;
 pub(super) mod assignment;

@@ -13,7 +13,7 @@ use super::election::{Election, Target, directory_of, is_in_missing_directory};
 use crate::decide::context::{Liveness, ReportedLog};
 
 /// How long an election waits for other replicas to report their logs if the only candidate has just rejoined. After an
-/// outage of several brokers, the first one back may not have the most complete log.
+/// outage of several brokers, the first broker to rejoin may not have the most complete log.
 const SECOND_CANDIDATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an election waits for a running broker to report its log or to be unfenced, before it continues without
 /// that broker.
@@ -27,8 +27,8 @@ const FAILED_BROKER_TIMEOUT: Duration = Duration::from_secs(10);
 /// `unclean.recovery.timeout.ms`.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// When the controller retries a leaderless partition's election, measured from the partition's last log report. There
-/// is one retry as each of the timeouts expires. Must be in ascending order.
+/// The delays after which the controller retries a leaderless partition's election, measured from the partition's last
+/// log report. Must be in ascending order.
 pub const ELECTION_TIMEOUTS: [Duration; 4] =
     [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_BROKER_TIMEOUT, MAINTENANCE_TIMEOUT];
 
@@ -65,7 +65,7 @@ impl<'a> Outage<'a> {
         Outage { election, image: election.draft.image(), topic, before, wanted, logs, since_last_log }
     }
 
-    /// Whether another replica has committed records that this one lacks.
+    /// Whether the reported logs prove that replica `id` lacks committed records that another replica has.
     pub fn is_proven_incomplete(&self, id: BrokerId) -> bool {
         self.witnesses_against(id).next().is_some()
     }
@@ -76,8 +76,9 @@ impl<'a> Outage<'a> {
         witnesses.map(|(witness, _)| witness)
     }
 
-    /// Tries the ELR, the last known leader, recovery from a rollback, and an unclean election. The first stage with a
-    /// candidate decides. `None` if there is no candidate, or if that stage has to wait.
+    /// Looks for a leader in four stages: the ELR, the last known leader, `elect_after_rollback`, and an unclean
+    /// election. The first stage that has a candidate decides. Returns `None` if there is no candidate, or if the
+    /// deciding stage has to wait for other brokers.
     pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
         let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
         if !eligible.is_empty() {
@@ -90,9 +91,9 @@ impl<'a> Outage<'a> {
         leader.map(|leader| Elected { leader, is_unclean: true })
     }
 
-    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. A last known leader
-    /// that provably lacks committed records is returned only if a replica with those records can serve, because
-    /// `best_of_trusted` then elects that replica instead.
+    /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve. If the last known
+    /// leader provably lacks committed records, it is returned only if a replica with those records can serve. In that
+    /// case, `best_of_trusted` elects the more complete replica instead.
     fn last_known_candidate(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let id = leaderless.last_known_leader?;
         if !leaderless.elr.is_empty() || !self.can_serve(id) {
@@ -104,9 +105,9 @@ impl<'a> Outage<'a> {
         self.witnesses_against(id).any(|witness| self.can_serve(witness)).then_some(id)
     }
 
-    /// Returns the `trusted` candidate (an ELR member or the last known leader) with the most complete log. Another
-    /// replica is chosen instead only if it provably has more records. A higher epoch alone is no proof, because it can
-    /// belong to a divergent log.
+    /// Returns the `trusted` candidate (an ELR member or the last known leader) with the most complete log, or `None`
+    /// if the election has to wait. A replica outside `trusted` is chosen only if it provably has more records. A
+    /// higher leader epoch alone is no proof, because it can belong to a divergent log.
     fn best_of_trusted(&self, trusted: &[BrokerId]) -> Option<BrokerId> {
         let best = self.most_complete(trusted)?;
         let Some(log) = self.log(best) else { return (!self.must_wait(trusted, &[])).then_some(best) };
@@ -119,8 +120,9 @@ impl<'a> Outage<'a> {
         self.most_complete(&serving).or(Some(best))
     }
 
-    /// If rolled-back log directories have left the partition without an ELR and a last known leader, picks the most
-    /// complete replica. Waits until all replicas are available, so that no broker can have more records.
+    /// Picks the most complete replica of a partition that has lost its ELR and its last known leader because log
+    /// directories were rolled back to an older state. Returns `None` until all replicas are available, because an
+    /// absent replica could have more records.
     fn elect_after_rollback(&self, leaderless: &PartitionImage) -> Option<BrokerId> {
         let replicas = &leaderless.replicas;
         let best = self.most_complete(replicas)?;
@@ -154,8 +156,9 @@ impl<'a> Outage<'a> {
         (!self.must_wait(&candidates, &better)).then_some(best)
     }
 
-    /// The candidate with the most complete log. Original replicas win ties: a replica that a reassignment adds
-    /// may be nearly empty, and its election can complete the reassignment, which deletes the original replicas.
+    /// Returns the candidate with the most complete log. On a tie, an original replica wins over a replica that a
+    /// reassignment is adding. The added replica may be nearly empty, and electing it can complete the reassignment,
+    /// which deletes the original replicas.
     fn best_unclean_candidate(&self, leaderless: &PartitionImage, candidates: &[BrokerId]) -> Option<BrokerId> {
         candidates.iter().copied().min_by_key(|id| {
             let is_added = leaderless.adding_replicas.contains(id);
@@ -176,7 +179,8 @@ impl<'a> Outage<'a> {
         if self.wanted.unclean {
             return false;
         }
-        // The only candidate of a partition that is recovering from a rollback may be the stale replica.
+        // A partition is in the state `Recovering` after a replica was rolled back. If such a partition has only one
+        // candidate, that candidate may be the rolled-back replica.
         let may_be_stale = candidates.len() == 1 && leaderless.recovery_state == RecoveryState::Recovering;
         let is_added = |id: &BrokerId| leaderless.adding_replicas.contains(id);
         if !may_be_stale && !candidates.iter().all(is_added) {
@@ -186,8 +190,9 @@ impl<'a> Outage<'a> {
         absent.any(|id| self.may_return(*id, awaited.contains(id), best))
     }
 
-    /// Whether the election waits for more logs, or for a broker with a `better` log to be unfenced.
-    /// An election that an operator forces waits only for the logs of its candidates.
+    /// Whether the election must wait for more log reports, or for one of the brokers in `better`, which have more
+    /// complete logs, to be unfenced. An unclean election that an operator forces waits only for the log reports of
+    /// `candidates`.
     fn must_wait(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
         if self.wanted.is_immediate || self.has_unsupported(candidates) {
             return false;
@@ -212,7 +217,7 @@ impl<'a> Outage<'a> {
         brokers.iter().any(|id| self.is_running(*id) && !self.is_acceptable(*id))
     }
 
-    /// Whether the only candidate has just returned, and another replica has yet to report its log.
+    /// Whether the only candidate has just rejoined the cluster, and another replica has yet to report its log.
     fn awaits_second_candidate(&self, candidates: &[BrokerId]) -> bool {
         let [only] = candidates else { return false };
         if !(self.election.context.is_just_back)(*only) {
@@ -279,8 +284,8 @@ impl<'a> Outage<'a> {
     }
 
     /// Whether the election should wait for the `absent` replica instead of electing a `candidate` that may be stale or
-    /// nearly empty. The wait is unlimited only for a complete replica on a running broker, for example while its disk
-    /// is repaired.
+    /// nearly empty. The wait has no timeout if `absent` has all committed records (`is_complete`) and its broker is
+    /// running, for example while a disk is repaired.
     fn may_return(&self, absent: BrokerId, is_complete: bool, candidate: BrokerId) -> bool {
         let is_running = self.is_running(absent);
         let is_missing = is_in_missing_directory(self.image, self.before, absent);
@@ -294,8 +299,8 @@ impl<'a> Outage<'a> {
         self.image.broker(absent).is_some() && self.since_last_log < timeout && !self.has_unsupported(&[candidate])
     }
 
-    /// Returns a last-resort candidate that would lead with an empty log. Unless an operator forces the election, there
-    /// is such a candidate only if no other broker, running or not, may have records.
+    /// Returns a replica whose log directory is missing, as a last-resort leader with an empty log. Unless an operator
+    /// forces the election, returns `None` as long as any registered broker, running or not, may have records.
     fn empty_candidate(&self) -> Option<BrokerId> {
         let image = self.image;
         let replicas = &self.before.replicas;

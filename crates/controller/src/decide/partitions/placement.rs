@@ -1,5 +1,5 @@
-//! Chooses the brokers of a new partition's replicas: spread over racks (KIP-36) and brokers,
-//! otherwise random.
+//! Chooses the brokers for a new partition's replicas. Replicas are spread evenly over racks (KIP-36) and brokers, and
+//! ties are broken at random.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,8 +20,8 @@ struct Candidate {
     active: bool,
     leaders: u32,
     replicas: u32,
-    /// A random number that decides between equal candidates. It is drawn for each partition, so that
-    /// a broker shares its partitions with many others, which divide its load when it fails.
+    /// A random number that breaks ties between candidates. It is regenerated for each partition, so that a broker
+    /// shares partitions with many other brokers. If the broker fails, its load is then spread widely.
     tiebreaker: u64,
 }
 
@@ -61,7 +61,8 @@ impl Placement {
         Some(format!("Unable to replicate the partition {replication_factor} time(s): {reason}"))
     }
 
-    /// Counts existing replicas, so that new partitions even out the numbers.
+    /// Adds an existing partition's replicas to the per-broker counts, so that new partitions go to the brokers with
+    /// the fewest replicas and leaders.
     pub fn count(&mut self, replicas: &[BrokerId]) {
         for (at, id) in replicas.iter().enumerate() {
             if let Some(candidate) = self.candidates.iter_mut().find(|candidate| candidate.id == *id) {
@@ -83,8 +84,8 @@ impl Placement {
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
                 let leaders = if is_leader { c.leaders } else { 0 };
-                // On a tie, prefer the broker that leads more partitions. Brokers that lead fewer will soon be chosen
-                // as leaders, which also gives them another replica.
+                // On a tie in replicas, prefer the broker that leads more partitions. A broker that leads fewer
+                // partitions will soon be chosen as a leader, and gets its next replica that way.
                 (!c.active, in_rack, leaders, c.replicas, Reverse(c.leaders), c.tiebreaker)
             });
             let Some(best) = best else { break };
@@ -108,7 +109,7 @@ mod tests {
 
     use super::*;
 
-    /// Brokers 1, 2, … by rack and state.
+    /// Builds an image with one broker for each (rack, state) pair. Broker ids start at 1.
     fn image(brokers: &[(Option<&str>, BrokerState)]) -> MetadataImage {
         let mut image = MetadataImage::default();
         for (at, (rack, state)) in brokers.iter().enumerate() {

@@ -1,8 +1,8 @@
 //! Starts, completes and cancels partition reassignments (KIP-455), also called moves.
 //!
-//! A move first adds the new replicas. When they are in sync, the same ISR change removes the old ones. Until then the
-//! partition has both the old and the new replicas, so its ISR does not shrink because of the move, and the move can be
-//! cancelled.
+//! A move first adds the new replicas. The ISR change that brings the last new replica in sync also removes the old
+//! replicas. Until then the partition has both the old and the new replicas, so the move does not shrink the ISR and
+//! can be cancelled.
 
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, DirectoryId};
@@ -15,8 +15,8 @@ pub(in crate::decide) fn target_replicas(state: &PartitionImage) -> Vec<BrokerId
     state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
 }
 
-/// Returns the partition's state after starting a reassignment to these replicas. If a reassignment is already in
-/// progress, the new one starts from its intermediate state.
+/// Returns the partition's state after starting a reassignment to the `target` replicas. If a reassignment is already
+/// in progress, the new reassignment starts from the current replicas, including those that are being added.
 pub(in crate::decide) fn start_reassignment(
     image: &MetadataImage,
     topic: &TopicImage,
@@ -30,7 +30,7 @@ pub(in crate::decide) fn start_reassignment(
     let directory = |id: &BrokerId| directory_of(before, *id).unwrap_or_else(|| new_directory(image, *id));
     PartitionImage {
         directories: replicas.iter().map(directory).collect(),
-        // A new replica's broker may have a weaker `log.durability`. It applies from now on.
+        // A new replica's broker may have a weaker `log.durability`. Lower the partition's durability to match.
         durability: before.durability.min(image.durability_of(&topic.name, &replicas)),
         replicas,
         adding_replicas: adding,
@@ -39,7 +39,8 @@ pub(in crate::decide) fn start_reassignment(
     }
 }
 
-/// The directory of a new replica. Zero unless the broker has exactly one.
+/// Returns the log directory id for a new replica: the broker's only log directory, or `DirectoryId::ZERO` (not
+/// assigned yet) if the broker has several.
 pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) -> DirectoryId {
     match image.broker(broker).map(|broker| broker.directories.as_slice()) {
         Some([only]) => *only,
@@ -87,8 +88,8 @@ pub(in crate::decide) fn cancel_reassignment(
     is_possible.then_some(after)
 }
 
-/// Returns the partition's state with only the retained replicas. If the leader is removed, another in-sync replica
-/// becomes the leader.
+/// Returns the partition's state with only the replicas for which `stays` is true. If the leader is removed, another
+/// in-sync replica becomes the leader.
 fn retain_replicas(
     context: &DecisionContext<'_>,
     draft: &Draft,

@@ -1,12 +1,12 @@
-//! Returns leaderships to preferred replicas (`auto.leader.rebalance.enable`).
+//! Moves partition leadership back to the preferred replicas (`auto.leader.rebalance.enable`).
 
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 
 use super::election::{Election, Target, partitions_where};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The batch size for moving leaderships away from live brokers, in a leader rebalance, controlled shutdown or
-/// demotion. The next batch waits for the brokers to apply the previous one.
+/// The maximum number of partitions that change leader in one step of a leader rebalance, controlled shutdown or
+/// demotion. The next step starts only after the brokers have applied the previous step.
 pub const MAX_LEADER_MOVES_PER_STEP: usize = 2000;
 
 /// Whether the preferred replica could lead the partition but does not.

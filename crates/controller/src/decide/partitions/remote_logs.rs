@@ -1,6 +1,6 @@
-//! Handles a leader's request to update the metadata that points to its partitions' remote logs. An uploaded object
-//! becomes visible only once the metadata refers to it, so only the checks in this module fence a stale leader's writes
-//! to object storage.
+//! Handles a leader's request to update the metadata that points to its partitions' remote logs. A stale leader can
+//! still upload to object storage, but an object becomes visible only once the metadata refers to it. The checks in
+//! this module are therefore what fences stale leaders.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, 
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlterRemoteLogs {
-    /// The leader.
+    /// The broker that leads the partitions.
     pub sender: BrokerReference,
     pub requests: Vec<RemoteLogRequest>,
 }
@@ -50,7 +50,7 @@ fn alter_one(
     let state = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     match wanted.leader_epoch.cmp(&state.leader_epoch) {
         Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
-        // A higher epoch means that the sender has metadata from a newer controller.
+        // The sender knows a higher leader epoch than this controller, so a newer controller must exist.
         Ordering::Greater => return Err(ErrorCode::NotController),
         Ordering::Equal if state.leader != Some(sender) => return Err(ErrorCode::NotLeaderOrFollower),
         Ordering::Equal => {}
@@ -60,7 +60,8 @@ fn alter_one(
     if after.as_ref().is_some_and(|log| !log.is_valid()) {
         return Err(ErrorCode::InvalidRequest);
     }
-    // Tiered records may exist only in object storage, so a faulty broker must not be able to discard them.
+    // Reject a change that discards the tiered log while `remote.storage.enable` is still true. Tiered records may
+    // exist only in object storage, so a faulty broker could otherwise lose them.
     let is_tiered = |log: Option<&RemoteLog>| log.is_some_and(|log| log.usage == RemoteLogUse::Tiered);
     let settings = image.configs.get(&ConfigResource::topic(topic.name.clone()));
     let stays_tiered = settings.and_then(|settings| REMOTE_STORAGE_ENABLE.set_in(&**settings)) == Some(true);

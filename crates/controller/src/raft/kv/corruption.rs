@@ -1,4 +1,4 @@
-//! Distinguishes corruption from other errors. Only corruption makes a controller set its store aside.
+//! Distinguishes corruption from other errors. A controller moves its store's files aside only if they are corrupt.
 
 use std::fmt::Display;
 use std::io;
@@ -7,7 +7,7 @@ use std::io;
 #[error("{0}")]
 struct Corruption(String);
 
-/// An error that says which `part` of the metadata directory is corrupt, and how.
+/// Builds an error that says which `part` of the metadata directory is corrupt, and how.
 pub(in crate::raft) fn corruption(part: &str, how: impl Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, Corruption(format!("the metadata {part} is corrupt: {how}")))
 }

@@ -1,8 +1,9 @@
-//! Detects that sled has lost flushed writes, by recording their number in a separate marker file.
+//! Detects that sled has lost flushed writes, by recording the number of flushed writes in a separate marker file.
 //!
-//! sled mistakes corruption in its file for an interrupted write, and drops everything after it. The store counts its
-//! writes, so a count below the marker's reveals the loss. The marker is written after each flush and is not flushed
-//! itself: a stale marker can miss a loss, but never reports a false one.
+//! sled mistakes corruption in its file for an interrupted write, and drops everything after the corrupt position. The
+//! store also keeps a write count inside sled, so writes were lost if that count is below the marker's count. The
+//! marker is written after each flush and is not flushed itself. A stale marker can therefore miss a loss, but never
+//! causes a false alarm.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -47,8 +48,8 @@ impl FlushMarker {
         self.writes
     }
 
-    /// Raises the recorded write count to `writes`. The count never decreases, so that lost writes are detected again
-    /// at the next startup.
+    /// Raises the recorded write count to `writes`. The count never decreases, so that a store that has lost writes is
+    /// still detected at the next startup.
     pub fn advance(&mut self, writes: u64) -> io::Result<()> {
         if writes > self.writes {
             self.file.write_all_at(&encode(writes), 0)?;

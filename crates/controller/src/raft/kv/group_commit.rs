@@ -9,7 +9,8 @@ use super::MetaStore;
 
 type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// The maximum number of queued flushes. Raft has only a few in flight. A full queue blocks the writer.
+/// The maximum number of queued flush requests. Raft has only a few in flight. If the queue is full,
+/// `GroupCommit::flush` blocks.
 const MAX_QUEUED_FLUSHES: usize = 1024;
 /// How long the duration of the last flush is used as an estimate for the next one.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(10);
@@ -22,8 +23,8 @@ struct FlushTimes {
 
 /// Flushes the store on a dedicated thread. All writes made during one flush are covered by the next flush.
 ///
-/// Once a flush fails, all later flushes fail too. A retry might falsely succeed, because the kernel drops the
-/// unwritten pages.
+/// Once a flush fails, all later flushes fail too. A retry could falsely succeed, because after a failed fsync the
+/// kernel drops the dirty pages.
 pub(in crate::raft) struct GroupCommit {
     queue: Mutex<Option<SyncSender<Completion>>>,
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -61,7 +62,8 @@ impl GroupCommit {
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// The duration of the current flush or of a recent one, whichever is longer.
+    /// Estimates how long a flush takes: the time that the current flush has been running, or the duration of the last
+    /// flush if that is longer and ended within `MAX_SAMPLE_AGE`.
     pub fn expected_flush_time(&self) -> Duration {
         let last = self.times.lock().unwrap_or_else(PoisonError::into_inner).last.clone();
         let recent = last.filter(|flush| flush.end.elapsed() < MAX_SAMPLE_AGE);
@@ -72,7 +74,7 @@ impl GroupCommit {
     pub async fn wait_for_flush(&self) -> io::Result<()> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.flush(move |result| {
-            // The waiting task may have been cancelled.
+            // Ignore a failed send, because the waiting task may have been cancelled.
             let _ = sender.send(result);
         });
         receiver.await.unwrap_or_else(|_| Err(io::Error::other("the flush thread of the metadata store has ended")))

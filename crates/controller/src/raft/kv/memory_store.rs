@@ -7,7 +7,7 @@ use super::{MetaStore, Visit, Write};
 
 type Map = BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// A store that loses everything unsynced when it "crashes".
+/// An in-memory store for tests, which can simulate a power failure that loses all unsynced writes.
 #[derive(Default)]
 pub(in crate::raft) struct MemoryStore {
     state: Mutex<(Map, Map)>,

@@ -1,4 +1,5 @@
-//! Stores the Raft log and vote behind a trait. Only `sled_store` uses sled.
+//! The key-value store that holds the Raft log and vote, abstracted by the trait `MetaStore`. Only `sled_store` uses
+//! sled.
 
 mod checksum;
 mod corruption;
@@ -22,7 +23,7 @@ pub(super) use sealed::seal_pieces;
 pub(super) use sealed::{MAX_VALUE_BYTES, seal, seal_chunks, unseal, unseal_chunk};
 pub(super) use sled_store::SledStore;
 
-/// A change in a batch.
+/// One operation in a batch for [`MetaStore::write`].
 #[derive(Debug, Clone)]
 pub(super) enum Write {
     /// Sets a value of at most [`MAX_VALUE_BYTES`].
@@ -30,7 +31,7 @@ pub(super) enum Write {
     Remove(Vec<u8>),
 }
 
-/// Called for each entry. Returns whether to continue.
+/// The callback that [`MetaStore::scan`] calls with each key and value. It returns whether to continue the scan.
 pub(super) type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
 /// An ordered map on a disk. There is one writer at a time.
@@ -40,13 +41,13 @@ pub(super) trait MetaStore: Send + Sync + 'static {
     /// Calls `visit` for the entries of `from..to` in order, until it returns `Break`.
     fn scan(&self, from: &[u8], to: &[u8], visit: Visit<'_>) -> io::Result<()>;
 
-    /// The last entry of `from..to`.
+    /// Returns the entry with the highest key in `from..to`.
     fn last(&self, from: &[u8], to: &[u8]) -> io::Result<Option<(Vec<u8>, Vec<u8>)>>;
 
     /// Applies a batch, which readers see immediately. Batches survive a crash atomically and in order. A batch is
     /// durable when the next [`MetaStore::sync`] returns.
     fn write(&self, batch: Vec<Write>) -> io::Result<()>;
 
-    /// Returns when everything written before is on the disk.
+    /// Blocks until all earlier writes are durable.
     fn sync(&self) -> io::Result<()>;
 }

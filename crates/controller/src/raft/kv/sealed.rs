@@ -6,9 +6,9 @@ use std::io;
 use super::checksum::crc32c;
 use super::corruption::corruption;
 
-/// The largest value in the store. sled writes tree pages of more than 128 KiB to files that it
-/// never flushes. A page holds up to 20 values: 16, one more before it is split, and three of a
-/// neighbour that is merged into it.
+/// The maximum size of a stored value. The limit keeps sled's tree pages below 128 KiB, because sled writes larger
+/// pages to files that it never flushes. A page holds up to 20 values: normally 16, plus 1 just before a split, plus 3
+/// from a merged neighbour.
 pub(in crate::raft) const MAX_VALUE_BYTES: usize = 4 << 10;
 
 const CHUNK_HEADER_BYTES: usize = 4 + 8 + 8 + 2 + 2;
@@ -18,7 +18,7 @@ fn corrupt(what: impl std::fmt::Display) -> io::Error {
     corruption("store", what)
 }
 
-/// Adds a checksum to a small value.
+/// Prefixes `value` with a checksum of `key` and `value`. For log entries, use [`seal_chunks`] instead.
 pub(in crate::raft) fn seal(key: &[u8], value: &[u8]) -> Vec<u8> {
     let mut sealed = crc32c(&[key, value]).to_be_bytes().to_vec();
     sealed.extend_from_slice(value);
@@ -35,7 +35,7 @@ pub(in crate::raft) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> io::Result<&'
     Ok(value)
 }
 
-/// Splits a log entry into values with checksums.
+/// Splits a log entry into chunks of at most [`MAX_VALUE_BYTES`], each with its own header and checksum.
 pub(in crate::raft) fn seal_chunks(index: u64, term: u64, entry: &[u8]) -> io::Result<Vec<Vec<u8>>> {
     seal_pieces(index, term, entry, MAX_CHUNK_BYTES)
 }

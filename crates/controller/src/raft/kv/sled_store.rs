@@ -11,25 +11,25 @@ use super::corruption::corruption;
 use super::flush_marker::{self, FlushMarker};
 use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write};
 
-/// The size of sled's page cache. The log is short, because it is purged after each snapshot, and
-/// mostly read right after it was written.
+/// The size of sled's page cache. A small cache is enough, because the Raft log is purged after each snapshot, and most
+/// entries are read right after they are written.
 const CACHE_BYTES: u64 = 2 << 20;
 /// How long to wait for the lock of a store that was just closed in this process.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// sled 0.34.7 with durable writes.
+/// A [`MetaStore`] on sled 0.34.7, with additional flushing to make writes durable.
 ///
-/// sled's own `flush` only starts to write its file (`sync_file_range`). In simulated power cuts most runs lost
-/// acknowledged data. So each sync also calls `fdatasync` on that file, and flushes the directory when a new file
-/// appeared.
+/// sled's own `flush` only starts the writeback of its file (`sync_file_range`), and lost acknowledged data in most
+/// simulated power failures. `sync` therefore also calls `fdatasync` on that file, and flushes the directory if sled
+/// has created a new file.
 pub(in crate::raft) struct SledStore {
     db: sled::Db,
     data: File,
     directory: File,
     path: PathBuf,
     directory_changed: Mutex<Option<SystemTime>>,
-    /// The number of batches ever written, which is stored with each batch. If it is below the count in `flushed` at
-    /// startup, sled has lost writes.
+    /// The number of batches ever written, which is stored with each batch. If this count is below the count in
+    /// `flushed` at startup, sled has lost writes.
     writes: Mutex<u64>,
     flushed: Mutex<FlushMarker>,
 }
@@ -77,8 +77,9 @@ impl SledStore {
         Ok(store)
     }
 
-    /// Whether the store must be rewritten with smaller values to be durable: sled has moved large pages to `blobs/`,
-    /// which it never flushes, or an earlier release wrote values over [`MAX_VALUE_BYTES`] that may cause this.
+    /// Whether the store must be rewritten with smaller values to be durable. That is the case if sled has moved large
+    /// pages to `blobs/`, which it never flushes. It is also the case if an earlier release wrote values over
+    /// [`MAX_VALUE_BYTES`], which can produce such pages.
     pub fn has_large_pages(&self) -> io::Result<bool> {
         let has_files = match fs::read_dir(self.path.join("blobs")) {
             Ok(mut entries) => entries.next().transpose()?.is_some(),
@@ -117,9 +118,9 @@ impl SledStore {
 }
 
 impl Drop for SledStore {
-    /// Syncs the store, and leaks sled's handle if that fails. sled syncs its file when its last reference is dropped,
-    /// and panics on failure. In a release build, that panic would abort the process while it is reporting why it
-    /// stops.
+    /// Syncs the store. If the sync fails, leaks sled's handle, because dropping the last handle makes sled sync again
+    /// and panic on failure. In a release build, that panic would abort the process before it has reported the original
+    /// error.
     fn drop(&mut self) {
         if let Err(error) = self.sync() {
             tracing::warn!(path = %self.path.display(), "the metadata store is left as it is, it cannot be flushed: {error}");
@@ -134,7 +135,8 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     let started = Instant::now();
     loop {
         match open_guarded(path) {
-            // sled reports a held file lock as `ErrorKind::Other`, a kind that operating system errors never have.
+            // Retry while the file lock is held. sled reports that as `ErrorKind::Other`, which no operating system
+            // error has.
             Err(error) if error.kind() == io::ErrorKind::Other && started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }

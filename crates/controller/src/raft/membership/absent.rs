@@ -10,8 +10,8 @@ use crate::raft::quorum::description::Description;
 use crate::raft::quorum::{Quorum, QuorumState};
 
 impl Quorum {
-    /// Logs an error while a configured controller belongs to another cluster. Both clusters keep
-    /// running, because only the operator knows which one has the data that matters.
+    /// Logs an error while a configured controller belongs to another cluster. Neither cluster is stopped, because only
+    /// the operator knows which cluster has the data that matters.
     pub(super) fn detect_other_clusters(&self, responses: &[Description], log: &mut WaitLog, elapsed: Duration) {
         let Some(own) = self.feed.image().cluster_id else { return };
         let seeds = self.address_book.seeds();
@@ -29,7 +29,7 @@ impl Quorum {
         }
     }
 
-    /// Logs an error while controllers that were left out when this quorum was re-formed are still running.
+    /// Logs an error if a controller that `raftsman quorum reform` excluded from this quorum is still running.
     pub(super) fn log_former_members(&self, log: &mut WaitLog, elapsed: Duration) {
         let named: Vec<String> = self.verification.former_members.lock().iter().map(name).collect();
         if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {
@@ -41,8 +41,9 @@ impl Quorum {
         }
     }
 
-    /// The configured controllers that should be voters but are not, with their addresses. Empty unless this controller
-    /// is both the leader and a voter, because only then does its configuration apply.
+    /// Returns the configured controllers that should be voters but are not, with their addresses. Returns nothing
+    /// unless this controller is both the leader and a voter, because only such a controller's configuration determines
+    /// the voters.
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
         let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
         let is_voter = |id| members(id).any(|member| member.is_voter);

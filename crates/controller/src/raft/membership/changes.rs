@@ -1,5 +1,5 @@
-//! Manages the membership: the leader adds members that join, makes learners voters and removes
-//! voters.
+//! Membership changes that the Raft leader makes: adding new members as learners, promoting learners to voters, and
+//! removing voters.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,9 +20,10 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(4);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often to look for stale or unlisted voters. Each check sends requests to the other controllers.
+/// How often the leader looks for voters to remove (see `remove_wrong_voters`). Each check sends requests to the other
+/// controllers.
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
-/// A learner that is at most this many entries behind may become a voter.
+/// The maximum number of log entries by which a learner may lag behind the leader and still be promoted to voter.
 const MAX_PROMOTION_LAG: u64 = 64;
 /// The limit for voters plus learners. At the limit, unresponsive learners are removed to admit a new member.
 const MAX_MEMBERS: usize = 64;
@@ -33,7 +34,7 @@ const LIVENESS_ATTEMPTS: usize = 3;
 #[derive(Debug)]
 pub(in crate::raft) enum JoinOutcome {
     Joined,
-    /// Another controller leads; the field names it, if it is known.
+    /// This controller is not the leader, or could not change the membership. The field names the leader, if known.
     NotLeader(Option<(RaftId, QuorumNode)>),
     /// The leader cannot reach the joining controller yet.
     Unreachable(String),
@@ -41,7 +42,7 @@ pub(in crate::raft) enum JoinOutcome {
 }
 
 impl Quorum {
-    /// Adds a member as a learner, or records its new address.
+    /// Handles a join request: adds the controller as a learner, or updates its address if it is already a member.
     pub(in crate::raft) async fn admit(&self, raft_id: RaftId, node: QuorumNode) -> JoinOutcome {
         let metrics = self.metrics().borrow().clone();
         let membership = metrics.membership_config.membership();
@@ -76,8 +77,8 @@ impl Quorum {
                 let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
                 let mut gone: BTreeSet<RaftId> = same_node.map(|(id, _)| *id).collect();
                 if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
-                    // Remove the learners that do not respond. Controllers that were removed and stopped stay listed as
-                    // learners.
+                    // Make space by removing the learners that do not respond. Such learners accumulate, because a
+                    // controller stays a learner after it is removed from the voters and stopped.
                     let responses = self.describe_members(&metrics).await;
                     gone.extend(learners.iter().filter(|id| responses.iter().all(|response| response.raft_id != **id)));
                 }
@@ -95,8 +96,9 @@ impl Quorum {
         if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
     }
 
-    /// Checks whether member `raft_id` is still running at its `known` address, although another process claims that
-    /// the member has moved. If so, returns the address at which the original responded.
+    /// Checks whether member `raft_id` is still running at its `known` address, although another process with the same
+    /// Raft id has reported the new address `moved`. If so, returns the address at which the original process
+    /// responded.
     async fn original_of(&self, raft_id: RaftId, known: &QuorumNode, moved: &QuorumNode) -> Option<String> {
         if raft_id == self.identity.raft_id() && moved == self.address_book.own() {
             return None;
@@ -191,9 +193,9 @@ impl Quorum {
         }
     }
 
-    /// While this controller leads: makes learners voters, replaces voters that returned with a new
-    /// id, removes voters that are not in `controller.quorum.voters`, and completes changes that an
-    /// earlier leader left unfinished.
+    /// Keeps the membership up to date while this controller is the leader. Promotes learners to voters, replaces
+    /// voters that came back with a new Raft id, removes voters that are not in `controller.quorum.voters`, and
+    /// completes changes that an earlier leader left unfinished.
     pub async fn maintain_membership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut compared: Option<Instant> = None;
@@ -216,7 +218,8 @@ impl Quorum {
         }
     }
 
-    /// Removes voters so that each `node.id` in `controller.quorum.voters` has only one, and no other node votes.
+    /// Removes voters that share their `node.id` with another voter and no longer respond, and voters that are not in
+    /// `controller.quorum.voters`.
     async fn remove_wrong_voters(&self, membership: &Membership) {
         let node_of = |id| Some((id, membership.get_node(&id)?));
         let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect_map();
@@ -242,13 +245,14 @@ impl Quorum {
         self.change(ChangeMembers::ReplaceAllVoters(next), retain).await;
     }
 
-    /// The nodes that `controller.quorum.voters` makes voters.
+    /// Returns the node ids that should be voters according to `controller.quorum.voters`.
     async fn listed_voters(&self, metrics: &Metrics) -> BTreeSet<BrokerId> {
         let own = self.address_book.listed();
         let voters: BTreeSet<RaftId> = metrics.membership_config.membership().voter_ids().collect();
         if own.len() <= 1 {
-            // Ignore a voter list that names only this controller, which configures a single-node cluster. Other
-            // controllers may have joined since, and an operator may have removed this one from the voters.
+            // Ignore a `controller.quorum.voters` with at most one entry, which only configures a single-node cluster.
+            // Other controllers may have joined since, and an operator may have removed this controller from the
+            // voters.
             BTreeSet::new()
         } else if voters.contains(&metrics.id) {
             own.into_keys().collect()
@@ -282,7 +286,7 @@ impl Quorum {
         let addresses = self.all_addresses_of(others.filter_map(|id| node_of(*id)));
         let alive =
             self.describe(addresses).await.iter().map(|response| response.raft_id).chain([metrics.id]).collect();
-        // Another change may have been made in the meantime.
+        // Give up if the membership has changed while the other controllers were queried.
         let now = self.metrics().borrow().clone();
         if now.membership_config != metrics.membership_config {
             return None;

@@ -19,8 +19,8 @@ const ATTEMPTS: usize = 3;
 pub(super) const FORMATION_ATTEMPTS: usize = 20;
 
 impl Quorum {
-    /// Asks all members for their features. Learners that do not respond are left out, because a controller that was
-    /// removed and stopped stays a learner.
+    /// Asks all members which feature levels they support. A voter that does not respond is reported as `None`. A
+    /// learner that does not respond is omitted, because it may be a controller that was removed and stopped for good.
     pub async fn survey_controllers(&self) -> Controllers {
         let membership = self.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
@@ -39,7 +39,7 @@ impl Quorum {
         Controllers(reports)
     }
 
-    /// Stops this controller if its metadata has a finalized level that it does not support.
+    /// Watches the metadata, and stops this controller if a feature is finalized at a level that it does not support.
     pub async fn stop_at_unsupported_level(self: Arc<Quorum>) {
         let mut versions = self.feed.watch_version();
         let supported = features::supported();
@@ -54,8 +54,8 @@ impl Quorum {
     }
 }
 
-/// Checks that a joining controller can replay the metadata log. The joiner checks all other features itself, once it
-/// has the metadata.
+/// Checks that a joining controller supports the finalized `raftsman.metadata.version`, which it needs to replay the
+/// metadata log. The joiner checks all other features itself, once it has the metadata.
 pub(super) fn check_joiner(image: &MetadataImage, joiner: &Description) -> Result<(), String> {
     let name = features::RAFTSMAN_METADATA_VERSION;
     let node_id = joiner.node.node_id;

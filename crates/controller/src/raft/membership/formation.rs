@@ -2,10 +2,12 @@
 //!
 //! The controller asks the other controllers to describe themselves. If one of them belongs to a cluster, this
 //! controller joins that cluster: the leader adds it as a learner, and makes it a voter if its `node.id` is in
-//! `controller.quorum.voters`. If a majority of the listed voters has empty logs, the one with the lowest id forms the
-//! cluster. Two candidates that see different majorities must not form two clusters. So every voter with an empty log
-//! promises itself to one candidate and keeps the promise across restarts. A candidate initializes the cluster only
-//! with promises from a majority, and makes its own promise last.
+//! `controller.quorum.voters`. If instead a majority of the configured voters has empty logs, the voter with the lowest
+//! id among them becomes the candidate that forms the cluster.
+//!
+//! Two candidates that see different majorities must not form two clusters. Each voter with an empty log therefore
+//! promises to form a cluster with only one candidate, and stores that promise durably. A candidate initializes the
+//! cluster only with promises from a majority, and makes its own promise last.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -88,7 +90,7 @@ impl LastingError {
 
 impl Quorum {
     /// Joins or forms a cluster, and then keeps this controller a member at its current address. `configured` is the
-    /// cluster id of `meta.properties`; a cluster with another id is rejected.
+    /// cluster id in `meta.properties`. If it is set, this controller does not join a cluster with another id.
     pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
         let mut search = Search::new();
         let membership = async {
@@ -123,13 +125,14 @@ impl Quorum {
         }
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
         let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
-        // Prefer the most recently re-formed quorum, so that members of the quorum that it replaced come last.
+        // Sort the members of the most recently re-formed quorum (`raftsman quorum reform`) first, so that this
+        // controller does not join the quorum that was replaced.
         others.stable_sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
         } else if own_entry.is_some() {
-            // This member's address has changed. A single voter has no other controller to ask, so it
-            // records the address itself. The next attempt checks the result.
+            // This controller is a member, but its address has changed. If it is the only voter, there is no other
+            // controller to ask, so it updates the membership itself. The next attempt checks the result.
             if self.state().leads_in_term.is_some() {
                 self.admit(own_id, self.address_book.own().clone()).await;
             }
@@ -192,17 +195,17 @@ impl Quorum {
         search.majority.may_form(own, &candidates, self.address_book.initial_voters().len(), Instant::now())
     }
 
-    /// Whether this controller may form a cluster with `other`. Both need the same voter list, because majorities of
-    /// different lists may not overlap. A controller that responds at another node's address has a wrong `node.id`, and
-    /// is left out.
+    /// Whether this controller may form a cluster with `other`. Both must have the same voter list, because majorities
+    /// of different lists may not overlap. `other` must also respond at the address listed for its `node.id`; otherwise
+    /// that id is misconfigured.
     fn may_form_with(&self, other: &Description) -> bool {
         let own = self.address_book.initial_voters();
         let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
         other.pristine && !other.lost_log && is_at_listed_address && own.keys().eq(&other.listed)
     }
 
-    /// Asks the other controllers to promise to form a cluster only with this one. If a majority promises, initializes
-    /// the cluster with those controllers.
+    /// Asks the other controllers to promise that they will form a cluster only with this controller. If a majority
+    /// promises, initializes the cluster with those controllers.
     async fn form(&self, others: &[Description], configured: Option<&str>, search: &mut Search) -> Result<(), String> {
         let own_id = self.identity.raft_id();
         let own = self.address_book.own().clone();
@@ -266,9 +269,9 @@ impl Quorum {
         }
     }
 
-    /// Handles a candidate's request that this controller promise to form a cluster only with that candidate. Returns
-    /// whether the promise is granted. An earlier promise can be replaced only by the same candidate, whose new request
-    /// proves that it has abandoned its earlier attempt.
+    /// Handles a candidate's request for a promise to form a cluster only with that candidate. Returns whether the
+    /// promise is granted. An earlier promise can be replaced only by the candidate that received it, because a new
+    /// request proves that the candidate has abandoned its earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
         if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
             return Ok(false);
@@ -284,8 +287,8 @@ impl Quorum {
         Ok(bound.await? == Some(wanted))
     }
 
-    /// Binds this controller to the cluster that `member` belongs to, and sends a join request to that cluster's
-    /// leader.
+    /// Durably records that this controller belongs to the cluster of `member`, and sends a join request to that
+    /// cluster's leader.
     async fn join_cluster_of(
         &self,
         member: &Description,
@@ -344,7 +347,7 @@ impl Quorum {
         member: &Description,
         search: &mut Search,
     ) -> Result<(), String> {
-        // During an election there is no leader, so send the request to `member` itself. The caller retries.
+        // If `member` knows no leader, as during an election, send the request to `member` itself. The caller retries.
         let address = match &member.leader {
             Some((id, leader)) => self.locate(*id, leader).await,
             None => member.address.clone(),

@@ -95,8 +95,8 @@ fn members_node(members: &BTreeMap<RaftId, QuorumNode>, id: i32) -> QuorumNode {
     members.values().find(|node| node.node_id == BrokerId(id)).unwrap().clone()
 }
 
-/// Starts two controllers of a cluster that an earlier release formed. At that time, the third controller wrongly had
-/// `node.id` 2 as well.
+/// Starts two controllers of a cluster that an earlier release formed while the third controller was misconfigured with
+/// `node.id` 2. The membership therefore has two voters with that id.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_that_a_corrected_id_left_behind_is_removed() {
     const STALE: RaftId = 25;

@@ -1,5 +1,5 @@
-//! Collects the initial users of all controllers, so that it does not matter which one forms the
-//! cluster.
+//! Collects the initial SCRAM users of all controllers, so that a new cluster gets the same users whichever controller
+//! forms it.
 
 use futures::future::join_all;
 use raftsman_metadata::ScramUsers;

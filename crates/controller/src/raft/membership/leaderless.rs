@@ -20,7 +20,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Quorum {
     /// Logs which voters are missing while the quorum has no leader, without repeating the same message. Also logs when
-    /// this controller becomes a voter.
+    /// this controller becomes or stops being a voter.
     pub async fn log_while_leaderless(self: Arc<Quorum>) {
         let mut wait_log = WaitLog::once(LOG_AFTER);
         let started = Instant::now();
@@ -31,7 +31,7 @@ impl Quorum {
             let membership = metrics.borrow_and_update().membership_config.membership().clone();
             let is_changing = membership.get_joint_config().len() > 1;
             let voters = voters_of(&membership);
-            // Until a membership change is complete, the old voter set still applies, so no new role is logged.
+            // Log a new role only once the membership change is complete, because the old voter set applies until then.
             let is_voting = voters.contains_key(&self.identity.raft_id()) && self.why_not_voting().is_none();
             if !is_changing && std::mem::replace(&mut votes, is_voting) != votes {
                 let change = match votes {
@@ -46,8 +46,8 @@ impl Quorum {
                     has_compared = true;
                     self.compare_lists().await;
                 }
-                // Also poll: when a leader is partitioned from the majority, no metric changes except the time since
-                // the last response.
+                // Wake up periodically as well. When a leader is partitioned from the majority, no metric changes
+                // except the time since the majority last responded.
                 tokio::select! {
                     changed = metrics.changed() => if changed.is_err() { return },
                     () = sleep(CHECK_INTERVAL) => {}
@@ -96,7 +96,7 @@ fn voters_of(membership: &Membership) -> BTreeMap<RaftId, QuorumNode> {
     membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.clone()))).collect_map()
 }
 
-/// The warning that names the missing voters of a leaderless quorum. `None` if a majority is present.
+/// Builds the warning that names the missing voters of a leaderless quorum. Returns `None` if a majority is present.
 fn sentence(
     own: RaftId,
     participation: Participation,
@@ -126,7 +126,7 @@ fn sentence(
         };
         missing.insert(*id, format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
     }
-    // If each set of voters has a majority, an election is under way.
+    // Return `None` if a majority of each voter set is present, because an election is then in progress.
     let counts = membership.get_joint_config().iter();
     let mut counts = counts.map(|set| (set.iter().filter(|id| !missing.contains_key(id)).count(), set.len()));
     let (present, of) = counts.find(|(present, of)| 2 * present <= *of)?;

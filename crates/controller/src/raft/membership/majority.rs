@@ -7,17 +7,17 @@ use tokio::time::Instant;
 /// together all become initial voters.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Decides whether enough of the listed voters are present to form a cluster. It does no I/O. There is no time limit: a
-/// voter may appear hours later.
+/// Decides whether enough of the configured voters are present to form a cluster. It does no I/O. The wait for a
+/// majority never times out, because a voter may start hours later.
 #[derive(Debug, Default)]
 pub(super) struct Majority {
     since: Option<Instant>,
 }
 
 impl Majority {
-    /// Whether node `own` should form the cluster now. `candidates` are the listed voters that are present, including
-    /// `own` if it is listed, and `listed` is the size of the list. `own` must have the lowest id of a majority, and
-    /// the other voters must have had time to start.
+    /// Whether node `own` should form the cluster now. `candidates` are the configured voters that are present, which
+    /// may include `own`. `listed` is the total number of configured voters. The candidates must be a majority, and
+    /// `own` must have the lowest id among them. If any voter is absent, `GRACE` must also have passed.
     pub fn may_form(&mut self, own: BrokerId, candidates: &[BrokerId], listed: usize, now: Instant) -> bool {
         if candidates.len() * 2 <= listed || candidates.iter().min() != Some(&own) {
             self.since = None;

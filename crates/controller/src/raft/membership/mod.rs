@@ -1,4 +1,4 @@
-//! Which controllers belong to the quorum.
+//! Manages which controllers belong to the quorum.
 //!
 //! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the leader, `changes`
 //! keeps the membership in line with the configuration, using the rules in `voter_sets`, and `voters` handles requests

@@ -10,8 +10,8 @@ use crate::raft::types::RaftId;
 
 /// Returns an error message if the responses prove that this controller's `node.id` is wrong.
 ///
-/// Such a node must neither form nor join a cluster. It would vote under another node's id, at an
-/// address where the others do not look for it.
+/// A node with a wrong `node.id` must neither form nor join a cluster. It would vote under another node's id, from an
+/// address at which the other controllers do not expect that id.
 pub(super) fn find_node_id_conflict(
     own: (RaftId, BrokerId),
     listed: &BTreeMap<BrokerId, String>,
@@ -44,9 +44,10 @@ pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet
     stale_voters.map(|(id, _)| *id).collect()
 }
 
-/// Returns the voters that are not in `controller.quorum.voters`. A configured list applies only if it names a majority
-/// of the voters. In addition, every controller in the list must be a voter, must respond, and must have the same list.
-/// A list that was changed on only some nodes therefore has no effect.
+/// Returns the voters to remove because they are not in `controller.quorum.voters`. Controllers may have different
+/// values for that setting, so a list is used only if it names a majority of the voters. In addition, every controller
+/// in the list must be a voter, must respond, and must have the same list. A list that was changed on only some nodes
+/// therefore has no effect.
 pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, responses: &[Description]) -> BTreeSet<RaftId> {
     let votes = |response: &&Description| voters.get(&response.raft_id) == Some(&response.node.node_id);
     let is_agreed = |list: &BTreeSet<BrokerId>| {
@@ -110,7 +111,8 @@ mod tests {
         assert!(wrong.contains("host3:9093") && wrong.contains("node.id=3"), "{wrong}");
         assert_eq!(find_node_id_conflict((10, BrokerId(1)), &list, &responses), None);
         assert_eq!(find_node_id_conflict((20, BrokerId(2)), &list, &responses), None);
-        // This node cannot reach its own address, as with some port mappings. The other response is proof enough.
+        // The third node may be unable to reach its own address, as with some port mappings. The response of the real
+        // node 2 is enough to detect the conflict.
         let wrong = find_node_id_conflict((30, BrokerId(2)), &list, &responses[..2]).unwrap();
         assert!(wrong.contains("node.id 2 is in use") && wrong.contains("host2:9093"), "{wrong}");
         assert_eq!(find_node_id_conflict((30, BrokerId(3)), &list, &responses[..2]), None);

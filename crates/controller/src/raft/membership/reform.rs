@@ -18,7 +18,7 @@ use crate::raft::types::format_address;
 /// overlooked will be excluded from the re-formed quorum.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A running controller that has the metadata of a cluster.
+/// A controller that is running and has a cluster's metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunningController {
     pub node_id: BrokerId,
@@ -27,7 +27,7 @@ pub struct RunningController {
 }
 
 impl LastState {
-    /// Looks for running controllers at the configured addresses and at those of the voters.
+    /// Returns the running controllers found at the addresses in `config` and at the addresses of this log's voters.
     pub fn running_controllers<'a>(&'a self, config: &'a ControllerConfig) -> BoxFuture<'a, Vec<RunningController>> {
         Box::pin(async move {
             let address_book = AddressBook::new(config);
@@ -45,7 +45,8 @@ impl LastState {
 }
 
 impl StoppedController {
-    /// Makes this controller the only voter. A former member stops when it contacts the re-formed quorum.
+    /// Makes this controller the only voter of a re-formed quorum. Any other member of the old quorum stops itself when
+    /// it contacts the new quorum.
     ///
     /// # Errors
     /// The store cannot be read or written. The store is then either unchanged or completely re-formed.

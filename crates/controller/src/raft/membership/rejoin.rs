@@ -11,7 +11,8 @@ use super::formation::Search;
 use crate::raft::quorum::Quorum;
 use crate::raft::quorum::participation::Participation;
 
-/// The shortest pause between verifications. Used at startup, until the first verification succeeds.
+/// The minimum pause between two calls of `Quorum::verify`. At startup, verification is retried at this interval until
+/// it succeeds or `STARTING_FOR` has passed.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const STARTING_FOR: Duration = Duration::from_secs(10);
 const LEADERLESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -40,8 +41,8 @@ impl Quorum {
         }
     }
 
-    /// Asks to rejoin whenever the quorum has a leader that does not contact this controller. The quorum may have
-    /// removed this controller or have an old address for it, and the local log shows neither.
+    /// Asks to rejoin whenever the quorum has a leader that does not contact this controller. That happens if the
+    /// quorum has removed this controller or has an old address for it. Neither case is visible in the local log.
     ///
     /// # Errors
     /// The leader keeps rejecting this controller.
@@ -49,7 +50,7 @@ impl Quorum {
         let mut informed = self.verification.leader_known_to.subscribe();
         while informed.wait_for(Option::is_some).await.is_ok() {
             let mut search = Search::new();
-            // Unless this controller was removed, treat it as already admitted, so that it does not log a new join.
+            // Suppress the "joined" log message, unless the quorum had actually removed this controller.
             search.is_admitted = self.participation() != Participation::Replaced;
             loop {
                 let member = informed.borrow().clone().filter(|_| !self.has_leader());

@@ -1,7 +1,7 @@
 //! Rules about voters and the learners that replace them. This module does no I/O.
 //!
-//! A node that loses its disk returns with a new Raft id. While that id replaces the old one, the membership is joint:
-//! it has two sets of voters, and the node appears under both ids.
+//! A node that loses its disk comes back with a new Raft id. While the new id replaces the old id, Raft uses joint
+//! consensus: the membership has two voter sets, and the node appears under both ids.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use raftsman_types::BrokerId;
 
 use crate::raft::types::{Membership, QuorumNode, RaftId};
 
-/// Whether the members that satisfy the predicate are a majority of each voter set.
+/// Whether the members for which `counts` is true are a majority of each voter set. There are two sets during a
+/// membership change.
 pub(in crate::raft) fn is_majority(membership: &Membership, counts: impl Fn(RaftId) -> bool) -> bool {
     let sets = membership.get_joint_config();
     !sets.is_empty() && sets.iter().all(|set| 2 * set.iter().filter(|id| counts(**id)).count() > set.len())
@@ -43,8 +44,9 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // Promote the learner only if the change can be committed now. An uncommitted change needs the learner's
-        // acknowledgement, and the learner disappears if its node restarts with the original disk.
+        // Promote the learner only if a majority is alive to commit the change now. A change that stays uncommitted
+        // depends on the learner's acknowledgement, which never arrives if the learner's node restarts with its
+        // original disk and Raft id.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))
@@ -59,7 +61,7 @@ pub(in crate::raft) mod tests {
 
     use super::*;
 
-    /// The last digit of a Raft id is its `node.id`.
+    /// Builds a test node whose `node.id` is the last digit of its Raft id.
     pub fn node(id: RaftId) -> QuorumNode {
         QuorumNode { node_id: BrokerId(id as i32 % 10), host: format!("host{id}"), port: 9093, ..QuorumNode::default() }
     }

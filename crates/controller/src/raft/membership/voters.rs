@@ -24,7 +24,8 @@ use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// How long to wait for another voter change to finish.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a voter change is retried, and then how long the leader waits for the change to be committed and applied.
+/// How long the leader retries a voter change. The same timeout then applies to the wait for the change to be committed
+/// and applied.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a controller may take to catch up if it has asked to become a voter (auto-join).
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -93,7 +94,8 @@ impl Quorum {
             let message = format!("Controller {node_id} is a voter already. The voters are {}.", names(membership));
             return rejected(ErrorCode::DuplicateVoter, message);
         }
-        // A controller that lost its disk may still be a member under its earlier directory id.
+        // A controller that lost its disk may be a member twice, under its old and its new directory id. Prefer the
+        // member with the requested directory id.
         let named = membership.nodes().filter(|(_, node)| node.node_id == node_id);
         let Some((id, node)) = named.max_by_key(|(_, node)| node.directory_id == directory_id) else {
             return Ok(Candidate::NotYet(format!(
@@ -119,7 +121,7 @@ impl Quorum {
         })
     }
 
-    /// Makes a voter a learner. The learner follows the metadata until it is stopped.
+    /// Demotes a voter to a learner. The learner keeps replicating the metadata until it is stopped.
     ///
     /// # Errors
     /// As for [`add_voter`](Quorum::add_voter).
@@ -173,8 +175,9 @@ impl Quorum {
         }
     }
 
-    /// Rejects the change if `controller.quorum.voters` determines the voters (a static quorum). A list that names only
-    /// its own node configures a single-node cluster, which others may join.
+    /// Rejects a voter change if the quorum is static, that is, if any controller has `controller.quorum.voters` set. A
+    /// list that names only the controller itself is exempt, because it just configures a single-node cluster that
+    /// others may join.
     fn check_unlisted(&self, responses: &[Description]) -> Result<(), RequestError> {
         let own = (self.address_book.own().node_id, self.address_book.listed().into_keys().collect());
         let mut lists = responses.iter().map(|response| (response.node.node_id, response.listed.clone())).chain([own]);
@@ -212,8 +215,9 @@ impl Quorum {
         }
     }
 
-    /// Asks the leader to make this controller a voter, until it is one (`controller.quorum.auto.join.enable`,
-    /// KIP-1186). A voter that is removed later asks again only after a restart.
+    /// Repeatedly asks the leader to make this controller a voter, until that succeeds
+    /// (`controller.quorum.auto.join.enable`, KIP-1186). If the voter is removed later, it asks again only after a
+    /// restart.
     pub async fn auto_join_as_voter(self: Arc<Quorum>) {
         let own_id = self.identity.raft_id();
         let mut last_rejection = String::new();
@@ -234,7 +238,8 @@ impl Quorum {
                 wants_vote: true,
             };
             match timeout(JOIN_TIMEOUT, client.join(request)).await {
-                // Return now: if an operator removed this voter before the next check, the loop would add it again.
+                // Return immediately on success. If the loop continued and an operator removed this voter before the
+                // next iteration, the voter would add itself again.
                 Ok(Ok(reply)) if reply.get_ref().joined => return,
                 Ok(Err(status)) if status.message() != last_rejection => {
                     tracing::warn!("this controller cannot become a voter yet: {}", status.message());
@@ -245,7 +250,7 @@ impl Quorum {
         }
     }
 
-    /// Makes a controller a voter at its own request.
+    /// Promotes a controller that has itself asked to become a voter (auto-join). Succeeds if it is already a voter.
     pub(in crate::raft) async fn promote_to_voter(&self, node: &QuorumNode) -> Result<(), RequestError> {
         match self.add_voter(node.node_id, node.directory_id, CATCH_UP_TIMEOUT).await {
             Err(error) if error.code == ErrorCode::DuplicateVoter => Ok(()),

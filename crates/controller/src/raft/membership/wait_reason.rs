@@ -8,7 +8,7 @@ use raftsman_types::BrokerId;
 use crate::raft::quorum::description::Description;
 use crate::raft::types::RaftId;
 
-/// What a controller knows while it looks for its cluster.
+/// The facts from which a controller that has no cluster yet builds its "waiting for" log message.
 pub(super) struct WaitReason<'a> {
     pub own: BrokerId,
     /// The initial voters with their addresses.
@@ -18,7 +18,8 @@ pub(super) struct WaitReason<'a> {
     pub bootstrap: Vec<String>,
     /// The other controllers that respond.
     pub others: &'a [Description],
-    /// The id of the cluster that this controller has promised to help form, and the controller that is forming it.
+    /// The id of the cluster that this controller has promised to help form, and the Raft id of the controller that is
+    /// forming that cluster.
     pub promised: Option<(&'a str, RaftId)>,
     /// Evidence that this controller was in a cluster before, if its metadata log is empty now.
     pub lost_log: Option<&'a str>,

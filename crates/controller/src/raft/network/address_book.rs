@@ -55,12 +55,12 @@ impl AddressBook {
         &self.metadata_dir
     }
 
-    /// The command that re-forms the quorum from this controller, for messages.
+    /// The command line that re-forms the quorum from this controller's metadata. It is quoted in error messages.
     pub fn reform_command(&self) -> &str {
         &self.reform_command
     }
 
-    /// Evidence that this node was in a cluster before, if there is any.
+    /// Returns a description of the evidence that this node was in a cluster before, such as existing partition data.
     pub fn earlier_life(&self) -> Option<&str> {
         self.earlier_life.as_deref()
     }
@@ -70,7 +70,8 @@ impl AddressBook {
         self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect_map()
     }
 
-    /// The voters of a new cluster: `controller.quorum.voters`, or else the initial controllers.
+    /// The voters with which a new cluster is formed: `controller.quorum.voters`, or `--initial-controllers` if that
+    /// setting is empty.
     pub fn initial_voters(&self) -> &BTreeMap<BrokerId, String> {
         &self.initial_voters
     }
@@ -107,8 +108,9 @@ impl AddressBook {
         }
     }
 
-    /// Remembers the address that a member reports, if it differs from the address in the Raft membership. Only a
-    /// leader can update the membership, and electing a leader may require reaching this member first.
+    /// Remembers the address that a member reports, if it differs from the address in the Raft membership. The address
+    /// is kept locally because only a leader can update the membership, and electing a leader may require reaching this
+    /// member first.
     pub fn note_reported(&self, known: Option<&QuorumNode>, reported: &QuorumNode) {
         if let Some(known) = known.filter(|known| *known != reported) {
             self.moves.write().insert(known.node_id, (known.clone(), reported.clone()));

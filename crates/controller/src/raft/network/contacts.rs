@@ -20,7 +20,7 @@ struct ContactState {
 pub(crate) struct Contact {
     pub responded_at: Option<Instant>,
     pub caught_up: Option<Instant>,
-    /// The last entry that the member has acknowledged, and the leader's vote at that time.
+    /// The leader's vote, which identifies its leadership, and the last entry that the member acknowledged under it.
     matched: Option<(Vote, LogId)>,
 }
 
@@ -39,11 +39,11 @@ impl Contacts {
         self.of(member).matched.is_some_and(|(then, matched)| then == vote && log_id <= Some(matched))
     }
 
-    /// Compares the members' logs with the leader's. The leader calls this several times a second.
+    /// Updates when each member was last caught up with the leader's log. The leader calls this several times a second.
     ///
     /// If a member has reached the index at which the leader's log ended during the previous call, the member is
-    /// considered caught up as of that call. Otherwise no member would ever catch up with a leader that writes all the
-    /// time.
+    /// considered caught up as of that call. Without this rule, no member would ever be caught up with a leader that
+    /// appends continuously.
     pub fn compare_logs(&self, metrics: &Metrics) {
         let Some(replication) = &metrics.replication else { return };
         let now = (Instant::now(), metrics.last_log_index.unwrap_or(0));

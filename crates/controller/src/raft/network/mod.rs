@@ -1,5 +1,5 @@
-//! Sends Raft's messages to other controllers. `peers` has the connections for all other requests,
-//! `address_book` the addresses, and `contacts` the times at which members last responded.
+//! Sends Raft's messages to other controllers. `peers` caches the connections for all other requests, `address_book`
+//! holds the members' addresses, and `contacts` tracks when each member last responded.
 
 pub(super) mod address_book;
 pub(super) mod contacts;
@@ -49,7 +49,7 @@ const LARGE_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 type RpcError<E = openraft::error::Infallible> = RPCError<RaftId, QuorumNode, RaftError<RaftId, E>>;
 
-/// Opens the connections for Raft's messages: one per member, used for nothing else.
+/// Creates the [`Network`] through which openraft sends messages to a member. Each member has a dedicated connection.
 pub(super) struct NetworkFactory {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
@@ -131,8 +131,9 @@ impl Network {
         Ok(self.connection.insert((address, made)).1.clone())
     }
 
-    /// Returns the client for a vote request, which reuses the shared connection if the listener is secured. openraft
-    /// creates a `Network` for each vote, and a TLS handshake and authentication take longer than an election round.
+    /// Returns the client for a vote request. If the listener is secured, reuses the cached connection in `Peers`.
+    /// openraft creates a new `Network` for each vote, and a new TLS handshake with authentication would take longer
+    /// than an election round.
     fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
         if !matches!(self.peers.security, Security::Plaintext) {
             let address = self.address_book.address_of(&self.node);
@@ -142,8 +143,8 @@ impl Network {
     }
 
     /// Records the entries that the member has acknowledged, and returns the response to pass to openraft. If the
-    /// member has lost an acknowledged entry, the returned response forces a new term, because openraft asserts that
-    /// such a loss never happens and would not resend the entry in the same term.
+    /// member has lost an entry that it had acknowledged, returns `HigherVote` to force a new term. Within one term,
+    /// openraft asserts that such a loss never happens, and would not resend the entry.
     fn track_progress(
         &self,
         rpc: &AppendEntriesRequest<TypeConfig>,
@@ -176,8 +177,9 @@ impl Network {
     }
 }
 
-/// Waits for a response until the deadline. If the member is down, returns `Unreachable`, so that Raft backs off. A
-/// timeout needs no backoff, because time has already passed.
+/// Waits for a response until openraft's deadline. If the member is down, returns `Unreachable`, which makes openraft
+/// back off. A timeout is returned as `NetworkError`, which causes no backoff, because the wait has already delayed the
+/// retry.
 async fn await_response<T, E: std::error::Error>(
     call: impl Future<Output = Result<Response<T>, Status>>,
     option: &RPCOption,
@@ -237,7 +239,7 @@ impl RaftNetwork<TypeConfig> for Network {
         let request = pb::InstallSnapshotRequest {
             envelope: Some(self.envelope()),
             vote: Some(vote_to_pb(&rpc.vote)),
-            // The image's version is part of the data and is not needed here.
+            // Pass 0 as the metadata version, because the receiver reads the version from the snapshot data.
             meta: Some(snapshot_meta_to_pb(&rpc.meta, 0)),
             offset: rpc.offset,
             data: rpc.data.into(),

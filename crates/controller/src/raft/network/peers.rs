@@ -15,7 +15,7 @@ const LIVENESS_WINDOW: Duration = Duration::from_millis(50);
 /// an entry with a large change of one topic can reach 6 MiB.
 pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
-/// A channel that connects when it is first used.
+/// Creates a gRPC channel to `address`, which connects on first use.
 pub(super) fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
     let endpoint = endpoint(address)?.http2_keep_alive_interval(ping_interval(SILENCE_LIMIT));
     Ok(endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
@@ -40,7 +40,7 @@ impl Peers {
         Peers { security, channels: Mutex::default() }
     }
 
-    /// A client for the controller at an address. It connects when it is first used.
+    /// Returns a client for the controller at `address`, which connects on first use.
     ///
     /// # Errors
     /// The address is malformed.
@@ -69,8 +69,8 @@ pub(crate) enum Dial {
     NoResponse,
 }
 
-/// Connects to an address to check whether its process is alive. Skips TLS and authentication, because a node that
-/// rejects them is alive, too.
+/// Connects to an address to check whether a process is alive there. Skips TLS and authentication, because their
+/// outcome does not matter: a node that rejects a client is still alive.
 ///
 /// For a process that is being killed, the kernel still accepts connections until the listener is closed, and then
 /// resets them. A new connection therefore has to stay open for `LIVENESS_WINDOW`.
@@ -105,8 +105,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let timeout = Duration::from_secs(10);
-        // Only the kernel accepts the connection. That is enough for a process that is stopped or
-        // busy.
+        // The listener never calls `accept`, but the kernel completes the connection. That must count as alive, because
+        // the process may just be paused or busy.
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Connected);
         // Dial again, but this time the listener and its connections are closed right after the accept.
         let (dialled, ()) = tokio::join!(dial("127.0.0.1", port, timeout), async {
@@ -118,7 +118,8 @@ mod tests {
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::ConnectionRefused);
     }
 
-    /// A controller at its connection limit must not be taken for dead and deposed.
+    /// A controller at its connection limit must not be mistaken for dead, because the other controllers would then
+    /// elect a new leader.
     #[tokio::test]
     async fn a_controller_that_rejects_further_connections_is_alive() {
         let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();

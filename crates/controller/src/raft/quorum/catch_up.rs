@@ -1,4 +1,4 @@
-//! Whether a controller has applied everything that was committed before its start.
+//! Tracks whether a controller has applied everything that was committed before it started.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -76,7 +76,8 @@ impl Quorum {
         let _ = self.catch_up.is_complete.subscribe().wait_for(|is_complete| *is_complete).await;
     }
 
-    /// The image for authorization. The image is empty, and so grants nothing, until this controller has caught up.
+    /// Returns the metadata image to use for authorization. Until this controller has caught up, the image is empty, so
+    /// that stale ACLs grant nothing.
     pub fn current_image(&self) -> MetadataImage {
         if self.is_caught_up() { self.feed.image() } else { MetadataImage::default() }
     }

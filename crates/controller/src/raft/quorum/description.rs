@@ -13,7 +13,7 @@ use crate::raft::network::peers::Peers;
 use crate::raft::types::convert::member_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
-/// How long a controller may take to describe itself.
+/// The timeout of a DescribeMember request to another controller.
 pub(in crate::raft) const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A controller's response to DescribeMember: its identity, its cluster and the state of its metadata log.
@@ -57,8 +57,8 @@ impl Description {
         })
     }
 
-    /// Asks the controllers at these addresses to describe themselves, and to compare their logs with
-    /// `committed`. Returns those that respond in time.
+    /// Sends DescribeMember to each address, and returns the responses that arrive within `limit`. If `committed` is
+    /// given, each controller also compares its log with that checkpoint.
     pub async fn collect(
         peers: &Peers,
         addresses: impl IntoIterator<Item = String>,
@@ -93,7 +93,8 @@ impl Quorum {
         self.describe(addresses).await
     }
 
-    /// Finds which of a member's addresses it responds at. Falls back to the address book's current choice.
+    /// Returns the address at which member `id` responds, out of its known addresses. If it responds at none, returns
+    /// `AddressBook::address_of`.
     pub(in crate::raft) async fn locate(&self, id: RaftId, node: &QuorumNode) -> String {
         let addresses = self.all_addresses_of([node]);
         let responses = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };

@@ -1,4 +1,5 @@
-//! Measures the round-trip time to the other controllers. The result scales openraft's clock and the timeouts.
+//! Measures the round-trip time to the other controllers. For distant controllers, openraft's clock is slowed down and
+//! timeouts are extended accordingly.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use crate::raft::types::pace;
 const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
 /// The longest round trip between controllers that is supported.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
-/// How many round-trip times are kept per controller. The minimum is used, because a busy machine inflates some.
+/// How many round-trip samples are kept per controller. The lowest sample is used, because a busy machine inflates some
+/// of the samples.
 const MAX_SAMPLES: usize = 4;
 
 /// The most recent round-trip times to each of the other controllers, by address.
@@ -95,7 +97,7 @@ impl Quorum {
         addresses
     }
 
-    /// Measures a round trip on an open connection.
+    /// Measures the round-trip time to `address`, excluding the time to connect.
     async fn round_trip(&self, address: &str) -> Option<Duration> {
         let mut client = self.peers.client(address).ok()?;
         // Use the faster of two requests, because the first one may include the time to connect.

@@ -1,14 +1,17 @@
 //! Replaces a dead leader within tens of milliseconds.
 //!
 //! Raft's own timers need most of a second: votes are rejected during the leader's lease, and a follower waits for the
-//! lease and its own timeout. So every member keeps a stream open to the leader. If the stream breaks and a new
-//! connection fails, the leader is dead. The surviving members then tell each other how long their logs are. Each voter
-//! starts one election, because voting for itself stops a voter from honoring the dead leader's lease. After that only
-//! the member with the best log repeats the election until there is a leader. If all voters repeated it, a voter with a
-//! shorter log and a higher id would keep overriding the best candidate. A report by another member alone starts no
-//! election, because the leader may be alive.
+//! lease and its own timeout. To be faster, every member keeps a stream open to the leader, and considers the leader
+//! dead if the stream breaks and a new connection fails. A report by another member alone starts no election, because
+//! the leader may be alive.
 //!
-//! A leader whose node is demoted is replaced in the same way, because openraft cannot transfer a leadership.
+//! The surviving members then exchange their last log ids. Each voter starts one election, because voting for itself
+//! stops a voter from honoring the dead leader's lease. After that, only the member with the most up-to-date log
+//! repeats the election until there is a leader. If all voters repeated it, a voter with a shorter log and a higher id
+//! would keep overriding the best candidate.
+//!
+//! A leader whose node is demoted for being slow is replaced in the same way, because openraft cannot transfer
+//! leadership.
 //!
 //! The timeouts here are for controllers that are close to each other. `with_distance` extends them for distant ones.
 
@@ -28,15 +31,17 @@ use crate::raft::network::peers::{Dial, dial};
 use crate::raft::types::convert::log_id_from_pb;
 use crate::raft::types::{Metrics, QuorumNode, RaftId};
 
-/// How long members may take to report the length of their logs.
+/// The initial timeout for asking the other voters for their last log ids.
 const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
-/// The initial backoff before the member with the best log repeats its election. The backoff doubles each time, so that
-/// on a slow disk a new election does not cancel the previous one, whose votes need two flushes.
+/// The initial backoff before the member with the most up-to-date log repeats its election. The backoff doubles each
+/// time. An election needs two flushes, so on a slow disk a short backoff would cancel each election before it
+/// completes.
 const REPEAT: Duration = Duration::from_millis(12);
 /// The length of an election round: how long the voter with the most up-to-date log gets to win before the voters
 /// compare their logs again.
 const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
-/// How many flushes a voter may need before it grants a vote, including those that it has already queued.
+/// The number of flushes that a voter may have to wait for before it grants a vote, including flushes that are already
+/// queued.
 const FLUSHES_PER_ELECTION: u32 = 4;
 /// How long the fast failover keeps starting elections before it falls back to Raft's election timeout.
 const FAST_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -46,13 +51,14 @@ const REOPEN: Duration = Duration::from_millis(20);
 /// refused.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
 const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
-/// The time between attempts to replace a demoted leader. Each attempt may interrupt that leader's leadership.
+/// The minimum time between attempts to replace a leader that is demoted for being slow. Attempts are limited because
+/// each may leave the quorum briefly without a leader.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The role of a surviving member while the leader is replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
-    /// This member has the best log, and starts elections until it leads.
+    /// This member has the most up-to-date log, and starts elections until it wins.
     Lead,
     /// This member waits, because another member's log is more up to date.
     Wait,
@@ -143,8 +149,8 @@ impl Quorum {
         true
     }
 
-    /// Returns when the stream to the leader has ended or could not be opened. Returns true if another member responds
-    /// at the leader's address.
+    /// Opens an idle stream to the leader, and waits until the stream ends or fails to open. Returns true if a
+    /// different member responds at the leader's address.
     async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
         let address = self.address_book.address_of(node);
         let Ok(mut client) = self.peers.client(&address) else { return false };
@@ -172,8 +178,8 @@ impl Quorum {
         pb::Envelope { cluster_id, from: self.identity.raft_id(), to }
     }
 
-    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. In the first round
-    /// every voter starts one, because voting for itself stops a voter from honoring the old leader's lease.
+    /// Starts elections until the leader `dead` is replaced or `FAST_ELECTION_TIMEOUT` expires. In the first round,
+    /// every voter starts an election, because voting for itself stops a voter from honoring the old leader's lease.
     async fn replace(&self, dead: RaftId) {
         let give_up = Instant::now() + FAST_ELECTION_TIMEOUT;
         let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
@@ -234,10 +240,10 @@ impl Quorum {
         }
     }
 
-    /// Repeats the election with a growing backoff. A new election before the previous votes are flushed would cancel
-    /// the previous election, and add more flushes on every member. The length of a round is estimated from the time
-    /// that this member needs to flush its own vote: after that flush, the other members flush their votes, and then
-    /// this member flushes again as the leader.
+    /// Repeats the election with a growing backoff, for at most one round. Starting a new election before the votes are
+    /// flushed would cancel the previous election, and cause more flushes on every member. The backoff is therefore at
+    /// least twice the time that this member took to flush its own vote. That allows for two more flushes: one by the
+    /// other voters, and one by this member as the new leader.
     async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
         let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
         let deadline = Instant::now() + round_timeout;
@@ -273,7 +279,7 @@ impl Quorum {
         matches!(timeout(limit, replaced).await, Ok(Ok(_)))
     }
 
-    /// The log positions of the other voters that respond in time.
+    /// Asks the other voters, except `dead`, for their log positions. Returns the responses that arrive within `limit`.
     pub(super) async fn positions(
         &self,
         dead: Option<RaftId>,
@@ -311,7 +317,7 @@ impl Quorum {
         None
     }
 
-    /// Starts an election now, unless this controller abstains.
+    /// Starts an election now, unless this controller's `Participation` forbids it to be a candidate.
     pub(super) async fn elect(&self) {
         if self.may_campaign()
             && let Err(error) = self.raft.trigger().elect().await
@@ -321,7 +327,8 @@ impl Quorum {
     }
 
     /// Starts an election immediately if this controller loses its leadership and knows no other leader, instead of
-    /// waiting for Raft's election timeout. A demoted node does wait, so that another node wins.
+    /// waiting for Raft's election timeout. A node that is demoted for being slow starts no such election, so that
+    /// another node wins.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
         let mut metrics = self.metrics();
         let mut led = false;

@@ -1,7 +1,8 @@
 //! Compares the log histories of two members.
 //!
-//! Histories diverge if a voter loses committed entries in a rollback, and then forms a majority with voters that never
-//! received those entries. Raft assumes that this cannot happen, and would combine both histories.
+//! Histories diverge if a voter loses committed entries, for example by a restore from a disk snapshot, and then forms
+//! a majority with voters that never received those entries. Raft assumes that this cannot happen, and would merge both
+//! histories.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -47,7 +48,7 @@ impl From<&pb::LogReport> for LogReport {
 }
 
 impl LogReport {
-    /// Whether the member has reported its log. Release 0.2.0 does not.
+    /// Whether the member has sent a log report. Release 0.2.0 sends none, which leaves all fields at their defaults.
     pub fn is_known(&self) -> bool {
         self.process_id != 0
     }
@@ -62,9 +63,10 @@ pub(super) fn contradict(a: LogId, b: LogId) -> bool {
     (a.index <= b.index && a.leader_id > b.leader_id) || (a.index >= b.index && a.leader_id < b.leader_id)
 }
 
-/// Checks whether the local log contains another member's committed entry `theirs`, is behind it, or has diverged.
-/// `stored` is the local entry at the same index. Checksums are compared as well as log ids, because a member that was
-/// rolled back can lead the same term twice.
+/// Checks whether the local log contains another member's committed entry `theirs`, is behind that entry, or has
+/// diverged. `committed` is the last local committed entry, and `stored` is the local entry at the index of `theirs`.
+/// Checksums are compared as well as log ids, because a member restored from an old disk can lead the same term twice,
+/// and write different entries with the same log id.
 fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb::Checkpoint) -> Comparison {
     let Some(log_id) = theirs.log_id.as_ref().map(log_id_from_pb) else { return Comparison::Compatible };
     let is_same = |stored: pb::Checkpoint| {
@@ -122,12 +124,13 @@ impl Quorum {
         Ok(report)
     }
 
-    /// The last entry in the log or in the snapshot.
+    /// Returns the id of the last entry, whether it is still in the log or only in the snapshot.
     pub(in crate::raft) fn log_end(&self) -> Option<LogId> {
         self.last_log_id().max(self.metrics().borrow().last_applied)
     }
 
-    /// Like `describe`, but also compares histories, in both directions.
+    /// Like `describe`, but also checks for diverged logs. Each peer checks this controller's last committed entry, and
+    /// this controller checks each peer's.
     pub(in crate::raft) async fn describe_and_compare(
         &self,
         addresses: BTreeSet<String>,

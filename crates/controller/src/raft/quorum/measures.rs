@@ -16,7 +16,7 @@ pub struct RaftMeasures {
 }
 
 impl Quorum {
-    /// Counts an election if the leader or its term differs from `last`.
+    /// Increments the election count if the (leader, term) pair differs from `last`, and updates `last`.
     pub(super) fn count_election(&self, state: &QuorumState, last: &mut Option<(BrokerId, u64)>) {
         let Some(leader) = &state.leader else { return };
         let now = (leader.node_id, self.metrics().borrow().current_term);
@@ -39,7 +39,7 @@ impl Quorum {
     }
 }
 
-/// Counts the unclean leader elections in this entry, whose new partition leaders may lack committed records.
+/// Counts the unclean partition leader elections in `entry`.
 pub(super) fn unclean_elections(entry: &MetadataEntry) -> u64 {
     let is_unclean = |record: &&MetadataRecord| match record {
         MetadataRecord::ChangePartition(change) => {

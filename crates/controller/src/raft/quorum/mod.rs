@@ -1,8 +1,8 @@
 //! This controller's running Raft node: it takes proposals and reports the state of the quorum.
 //!
-//! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
-//! far apart, and `slow_voters` to slow disks. `description` asks other controllers about themselves.
-//! `verification` detects an untrustworthy metadata directory, with the rules of `history` and `participation`.
+//! `election` replaces a dead leader quickly. `distance` adapts the timeouts to controllers that are far apart, and
+//! `slow_voters` adapts them to slow disks. `description` queries the state of other controllers. `verification`
+//! detects a metadata directory that is outdated or a copy, using the rules in `history` and `participation`.
 
 pub(super) mod catch_up;
 pub(super) mod description;
@@ -54,7 +54,7 @@ const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The minimum interval between checks for a stalled flush of the metadata store.
 const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How long Raft may take to stop. It may be waiting for a disk.
+/// How long shutdown waits for Raft to stop. A timeout is needed because Raft may be blocked on a hung disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The advice in the error message when the metadata store fails while the controller is running.
@@ -88,11 +88,11 @@ pub(crate) struct Quorum {
     /// The longest round trip to another controller.
     farthest: watch::Sender<Duration>,
     slow_voters: SlowVoters,
-    /// The vote of the newest leader that has sent a request to this controller.
+    /// The Raft vote (term and leader id) of the newest leader that has sent a request to this controller.
     announced_leader: watch::Sender<Option<Vote>>,
     /// The fatal error that stops this controller.
     failure: watch::Sender<Option<String>>,
-    /// Whether a flush of the store is stuck.
+    /// Whether a flush of the metadata store is stuck.
     stalled: watch::Sender<bool>,
     /// How long a leader may go without a response from a majority before it assumes that it may have been replaced.
     /// The time is measured on openraft's clock.
@@ -122,13 +122,15 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     let config = Config {
         cluster_name: "raftsman".to_owned(),
         heartbeat_interval: timings.heartbeat_ms,
-        // `send_heartbeats` sends the heartbeats, because openraft's clock may be slowed down.
+        // Disable openraft's heartbeats, which would be too infrequent when its clock is slowed down. `send_heartbeats`
+        // sends them instead.
         enable_heartbeat: false,
         // `verification` enables elections once the metadata directory is verified.
         enable_elect: false,
         election_timeout_min: timings.election_timeout_min_ms,
         election_timeout_max: timings.election_timeout_max_ms,
-        // A follower responds to the last chunk only after it has installed and flushed the snapshot.
+        // The timeout is long, because a follower responds to the last chunk only after it has installed and flushed
+        // the snapshot.
         install_snapshot_timeout: 10_000,
         snapshot_max_chunk_size: 256 << 10,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timings.snapshot_after_entries),
@@ -161,8 +163,9 @@ impl Quorum {
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
         if let Some(vote) = vote.filter(|vote| vote.committed) {
-            // Mark the vote as uncommitted. Otherwise openraft would let a former leader resume its term, although its
-            // log may have been rolled back. A former follower would reject candidates for the length of a lease.
+            // Mark the stored vote as uncommitted, so that this node starts without a known leader. Otherwise a former
+            // leader would resume its term, although its log may have been rolled back. Likewise, a former follower
+            // would reject candidates until the old leader's lease expires.
             log.save_vote(&Vote { committed: false, ..vote }).await.map_err(|e| format!("Raft cannot start: {e}"))?;
         }
         let is_new = identity.binding().is_none();
@@ -211,8 +214,8 @@ impl Quorum {
         self.address_book.own().node_id
     }
 
-    /// The hosts of controllers and brokers, from the configuration, the membership and the
-    /// registrations.
+    /// Returns the hosts of all controllers and brokers, collected from the configuration, the Raft membership and the
+    /// broker registrations.
     pub fn hosts(&self) -> BTreeSet<String> {
         let mut hosts = self.address_book.hosts();
         let members = self.metrics().borrow().membership_config.membership().clone();
@@ -247,7 +250,7 @@ impl Quorum {
         self.raft.metrics()
     }
 
-    /// Proposes an entry and waits until it is applied here.
+    /// Proposes an entry to Raft, and waits until this controller has applied it.
     pub async fn propose(&self, entry: &MetadataEntry) -> Proposal {
         let encoded = EncodedEntry(Batch::from(entry).to_bytes());
         let writing = tokio::time::timeout(PROPOSAL_TIMEOUT, self.raft.client_write(encoded));
@@ -275,10 +278,11 @@ impl Quorum {
         }
     }
 
-    /// Sends heartbeats while this controller is the leader. openraft's own heartbeats would be too infrequent when its
-    /// clock is slowed down. No heartbeats are sent while the store is stalled, so that the other voters elect a new
-    /// leader. The stall has to be checked explicitly, because a stuck flush blocks Raft only if Raft itself is waiting
-    /// for that flush.
+    /// Sends heartbeats while this controller is the leader. This replaces openraft's own heartbeats, which would be
+    /// too infrequent when its clock is slowed down.
+    ///
+    /// No heartbeats are sent while the metadata store is stalled, so that the other voters elect a new leader. The
+    /// stall needs an explicit check, because Raft keeps running unless it is itself waiting for the stuck flush.
     pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
         let mut metrics = self.metrics();
         while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {
@@ -305,7 +309,7 @@ impl Quorum {
                 ),
                 (true, false) => tracing::info!("the metadata store's disk responds again"),
             }
-            // Sleep until the earliest time at which a flush could exceed the limit.
+            // Sleep until the earliest time at which a flush could have lasted longer than `quorum_silence`.
             tokio::time::sleep(self.quorum_silence.saturating_sub(waited).max(STORE_CHECK_INTERVAL)).await;
         }
     }
@@ -314,7 +318,7 @@ impl Quorum {
         self.stalled.subscribe()
     }
 
-    /// Returns when the store no longer responds.
+    /// Waits until a flush of the metadata store is stuck.
     async fn wait_for_stall(&self) {
         // The wait cannot fail, because `self` owns the channel's sender.
         let _ = self.watch_stalls().wait_for(|stalled| *stalled).await;
@@ -358,7 +362,7 @@ impl Quorum {
         }
     }
 
-    /// Stops Raft. Everything acknowledged is already on the disk.
+    /// Stops Raft. The log needs no final flush, because entries are flushed before they are acknowledged.
     pub async fn stop(&self) {
         let stopping = async {
             let stopped = self.raft.shutdown().await;

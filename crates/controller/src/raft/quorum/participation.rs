@@ -1,10 +1,10 @@
-//! Decides from the other controllers' descriptions whether this one may take part in elections. This module does no
-//! I/O.
+//! Decides whether this controller may take part in elections, based on the other controllers' DescribeMember
+//! responses. This module does no I/O.
 //!
-//! Raft is safe only if no voter forgets anything. A voter that has forgotten entries could elect a candidate that
-//! lacks them, so it abstains until it has caught up. The exception is when all voters respond: no newer log can appear
-//! then, so the voter may vote for the candidate with the newest log. That is how a cluster starts after all its nodes
-//! were restored from snapshots.
+//! Raft is safe only if no voter loses entries. A voter that has lost entries could elect a candidate that lacks them,
+//! so it abstains until it has caught up. The exception is when all voters respond: all logs are then known, so the
+//! voter may vote for the candidate with the newest log. This exception lets a cluster start after all its nodes were
+//! restored from disk snapshots.
 
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::BrokerId;
@@ -19,17 +19,18 @@ pub(in crate::raft) enum Participation {
     /// The controller has heard neither from a leader nor from a majority since its start.
     Unverified,
     Full,
-    /// The log lacks committed entries that this controller has acknowledged.
+    /// This controller's log lacks committed entries that the controller had acknowledged.
     Outdated {
-        /// The last log id of the most up-to-date voter, or `None` unless all voters have responded.
+        /// The last log id of the most up-to-date voter. `None` until all voters have responded.
         newest: Option<LogId>,
     },
-    /// The quorum has removed this controller's Raft id, but its own log does not say so.
+    /// The quorum has removed this controller's Raft id, but the local log does not contain that change.
     Replaced,
 }
 
 impl Participation {
-    /// Whether this controller may vote for a candidate, or for itself, with a log that ends at `candidate`.
+    /// Whether this controller may vote for a candidate whose last log id is `candidate`. The candidate may be this
+    /// controller itself.
     pub fn supports(self, candidate: Option<LogId>) -> bool {
         match self {
             Participation::Full => true,
@@ -44,7 +45,7 @@ impl Participation {
 pub(super) enum Conflict<'a> {
     /// Another process runs with this controller's Raft id.
     Clone(&'a Description),
-    /// The quorum was re-formed without this controller.
+    /// `raftsman quorum reform` has created a new quorum that excludes this controller.
     Reformed(&'a Description),
     /// The quorum continues with a history that lacks this controller's committed entries.
     Diverged(&'a Description),
@@ -61,7 +62,7 @@ pub(super) struct Own<'a> {
     pub membership: Membership,
     /// Whether this controller leads, or has just heard from a leader.
     pub has_leader: bool,
-    /// Whether the voters that do not respond have had time to start.
+    /// Whether the startup grace period for absent voters has passed.
     pub has_waited: bool,
     pub participation: Participation,
 }
@@ -81,8 +82,9 @@ impl Own<'_> {
             .iter()
             .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
             .partition(|response| response.raft_id == self.raft_id);
-        // If two processes have the same Raft id, this process stops if it is still unverified or if the other process
-        // responds at this controller's advertised address.
+        // Another process with this controller's Raft id runs on a copy of the same metadata directory. This process is
+        // the one to stop if it is still `Unverified`, or if the other process responds at this controller's advertised
+        // address.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
                 && (self.participation == Participation::Unverified || other.address == self.address)
@@ -101,9 +103,9 @@ impl Own<'_> {
         peers.retain(|peer| peer.log.reformed_at_ms >= self.log.reformed_at_ms || self.log.has_member(peer.raft_id));
         let (diverged, peers): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|peer| peer.log.comparison == Comparison::Diverged);
-        // A diverged history wins if a majority of the voters has diverged, or if its leader has at least as many
-        // voters as this controller's quorum. If this controller has a leader too, the diverged quorum must have
-        // strictly more voters.
+        // This controller must stop if the members with a diverged history prevail. They prevail if they are a majority
+        // of this controller's voters, or if they have a leader whose quorum has at least as many voters as this
+        // controller's quorum. If both quorums have a leader, the diverged quorum needs strictly more voters.
         let prevails = |other: &&&Description| {
             is_majority(&self.membership, |id| diverged.iter().any(|it| it.raft_id == id))
                 || (other.log.leads && other.log.voters.len() >= self.log.voters.len() + usize::from(self.has_leader))
@@ -114,8 +116,8 @@ impl Own<'_> {
         Ok(peers)
     }
 
-    /// The last entry that this controller has acknowledged, according to its own and its peers' records. If its log
-    /// ends before that entry, the log was rolled back.
+    /// Returns the last entry that this controller has acknowledged, according to its own and its peers' records. If
+    /// the local log ends before that entry, the log was rolled back.
     pub fn acknowledged(&self, peers: &[&Description]) -> Option<LogId> {
         let reports = peers.iter().map(|peer| &peer.log).chain([&self.log]);
         reports.filter_map(|report| report.acknowledged.get(&self.raft_id)).max().copied()
@@ -149,7 +151,8 @@ impl Own<'_> {
         if !self.has_majority(peers) {
             return false;
         }
-        // An election would only depose a leader that is about to contact this controller.
+        // Start no election if a peer is the leader. That leader is about to contact this controller, and an election
+        // would only depose it.
         if peers.iter().any(|peer| claims_leadership(peer)) {
             return false;
         }
@@ -163,8 +166,9 @@ impl Own<'_> {
         is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
     }
 
-    /// Whether the node of every voter in `log` has responded. A response under a new Raft id is accepted if `log`
-    /// lists that id as a member, because the leader that added the new id had all committed entries of the old id.
+    /// Whether every voter in `log` has responded. A node that responds under a new Raft id stands in for its old id if
+    /// `log` lists the new id as a member. That is safe because the leader that added the new id had all entries that
+    /// were committed under the old id.
     fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
         let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
         log.voters.iter().all(|voter| {
@@ -173,8 +177,8 @@ impl Own<'_> {
         })
     }
 
-    /// Returns the controllers that were left out when this quorum was re-formed and that run release 0.2.0. That
-    /// release does not detect the re-forming, so these controllers keep running.
+    /// Returns the running controllers on release 0.2.0 that `raftsman quorum reform` excluded from this quorum. Later
+    /// releases detect their exclusion and stop, but 0.2.0 does not.
     pub fn former_members<'a>(&self, responses: &'a [Description]) -> Vec<&'a Description> {
         let is_former = |other: &&Description| {
             let mut ids = other.leader.iter().map(|(id, _)| *id).chain([other.raft_id]);

@@ -16,7 +16,7 @@ fn log(process_id: u64, end: u64) -> LogReport {
     LogReport { process_id, last_log_id: Some(entry(end)), voters: [1, 2, 3].into(), ..LogReport::default() }
 }
 
-/// Voter 1, which has just started with a log of 10 entries.
+/// Returns the state of voter 1, which has just started with a log that ends at index 10.
 fn own() -> Own<'static> {
     Own {
         raft_id: 1,

@@ -1,7 +1,7 @@
 //! Keeps the quorum working while its majority depends on a voter with a slow disk.
 //!
-//! A voter responds to a vote or an append only after a flush. Raft's timeouts therefore grow with the flush time of
-//! the fastest majority. A slow voter that the majority does not need changes nothing.
+//! A voter responds to a vote or an append only after a flush. Raft's timeouts are therefore extended according to the
+//! flush time of the fastest majority of voters. A slow voter outside that majority has no effect on the timeouts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::raft::types::{Metrics, RaftId, Vote};
 
 /// A disk whose flush takes longer than this is considered stalled, and no timeout is extended for it.
 const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
-/// The pause between measurements, and how long a voter may take to respond to one.
+/// The pause between polls of the voters' flush times, which is also the timeout of each poll.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Default)]
@@ -26,7 +26,8 @@ pub(super) struct SlowVoters {
     last_request: Mutex<Option<Vote>>,
 }
 
-/// The flush time of the slowest voter in the fastest majority. `None` if no majority has working disks.
+/// Returns the shortest time within which a majority of `voters` can flush. Returns `None` if no majority has reported
+/// flush times of at most `MAX_FLUSH_TIME`.
 fn flush_time_of_majority(voters: &BTreeSet<RaftId>, flush_times: &BTreeMap<RaftId, Duration>) -> Option<Duration> {
     let mut times: Vec<Duration> = voters.iter().filter_map(|id| flush_times.get(id).copied()).collect();
     times.sort_unstable();
@@ -50,8 +51,8 @@ impl Quorum {
         self.update_pace();
     }
 
-    /// Polls the voters for their flush times while there is no leader, the majority's acknowledgements are late, or
-    /// the majority's disks are known to be slow.
+    /// Polls the voters for their flush times, but only while one of these conditions holds: there is no leader, the
+    /// majority's acknowledgements are late, or the majority's disks are known to be slow.
     pub async fn measure_flush_times(self: Arc<Quorum>) {
         let late = 3 * self.heartbeat_interval();
         let is_due = |metrics: &Metrics| {
@@ -68,9 +69,9 @@ impl Quorum {
         }
     }
 
-    /// Whether a vote request is obsolete, because its candidate started a later election while Raft was busy flushing.
-    /// This call returns only when Raft has finished that flush. Obsolete requests are skipped, because a slow voter
-    /// that flushed a vote for every request would fall further and further behind.
+    /// Waits until Raft has finished any flush in progress, and returns whether the candidate of `vote` has started a
+    /// later election in the meantime. The caller skips such obsolete vote requests, because a slow voter that flushed
+    /// a vote for every request would fall further and further behind.
     pub(in crate::raft) async fn is_superseded(&self, vote: Vote) -> bool {
         *self.slow_voters.last_request.lock() = Some(vote);
         let is_running = self.raft.is_initialized().await.is_ok();

@@ -35,7 +35,7 @@ pub(crate) struct Member {
 }
 
 impl Quorum {
-    /// Records that a request from the leader with this vote has arrived.
+    /// Records that a leader has sent a request to this controller. `vote` identifies that leader and its term.
     pub(super) fn note_leader(&self, vote: Vote) {
         self.announced_leader.send_if_modified(|known| {
             let is_newer = Some(vote) > *known;
@@ -82,7 +82,7 @@ impl Quorum {
         receiver
     }
 
-    /// The leader and the members now.
+    /// Returns the current leader and members, as this controller sees them.
     pub fn state(&self) -> QuorumState {
         let metrics = self.metrics().borrow().clone();
         let membership = metrics.membership_config.membership().clone();
@@ -97,15 +97,17 @@ impl Quorum {
                 last_log_index: self.known_log_index(*id, &metrics),
             })
             .collect();
-        // In Raft, a leader that is partitioned from the majority stays the leader until it hears of a successor. Such
-        // a leader can commit nothing, but would still respond to brokers' heartbeats. Brokers on its side of the
-        // network partition would then continue to lead partitions that have new leaders on the other side.
+        // Report no leader if this controller leads but is partitioned from the majority. In Raft, such a leader stays
+        // in office until it hears of a successor. It can commit nothing, but would still respond to brokers'
+        // heartbeats. Those brokers would then continue to lead partitions that have new leaders on the majority's
+        // side.
         let is_partitioned = metrics.state == ServerState::Leader && self.is_silent(&metrics);
-        // Raft is blocked while its store is stalled, so its metrics, including the leadership, may be stale.
+        // Also report no leader while the metadata store is stalled, because Raft is then blocked and its metrics may
+        // be stale.
         let is_out = is_partitioned || *self.stalled.borrow();
-        // Prefer a newer leader that has sent a request to this controller. With a slow disk, the metrics show that
-        // leader only seconds later. Meanwhile brokers would send their heartbeats here, and the new leader would fence
-        // them all.
+        // If a newer leader has sent a request to this controller, report that leader instead of the one in Raft's
+        // metrics. With a slow disk, the metrics lag by seconds. Brokers would meanwhile send their heartbeats to this
+        // controller, and the new leader would fence them all.
         let successor = self.announced_leader.borrow().filter(|vote| *vote > metrics.vote);
         let leads = metrics.state == ServerState::Leader && !is_out && successor.is_none();
         let leader = successor.map(|vote| vote.leader_id.node_id).or(metrics.current_leader).filter(|_| !is_out);

@@ -1,7 +1,7 @@
 //! Keeps Raft from acting on a metadata directory that is outdated, replaced or a copy.
 //!
-//! A controller compares its log with the others' before it first votes or follows, and then from
-//! time to time. It also checks each leader and each candidate against its committed entries.
+//! A controller compares its log with the other controllers' logs before it first votes or follows a leader, and
+//! periodically after that. It also checks that no leader's or candidate's log contradicts its own committed entries.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -37,9 +37,10 @@ pub(in crate::raft) struct Verification {
     majority_since: OnceLock<Instant>,
     /// Whether the leader's `controller.quorum.voters` lacks this node, so that the leader will not promote it.
     is_unlisted: AtomicBool,
-    /// The controllers that were left out when this quorum was re-formed, but are still running.
+    /// The controllers that `raftsman quorum reform` excluded from this quorum, but that are still running.
     pub former_members: parking_lot::Mutex<Vec<Description>>,
-    /// Triggers a verification. It is notified when another controller has committed entries that this one lacks.
+    /// Triggers a verification. It is notified when another controller has committed entries that this controller
+    /// lacks.
     pub is_due: Notify,
     /// A peer that knows the current leader, used to find where to send a rejoin request. It is set only while no
     /// leader contacts this controller.
@@ -235,7 +236,8 @@ impl Quorum {
         }
         let could_campaign = self.may_campaign();
         self.set_participation(own.decide(&peers));
-        // Compare addresses too: a leader with this controller's id at another address is a copy that has replaced it.
+        // Compare the leader's whole entry, including its address. A leader with this controller's id at another
+        // address runs on a copy of this controller's metadata directory, and is not this controller.
         let knows_leader = |peer: &&&Description| peer.leader.as_ref().is_some_and(|(_, leader)| leader != node);
         let informed = peers.iter().filter(knows_leader).max_by_key(|peer| peer.log.leads);
         self.verification.leader_known_to.send_replace(informed.filter(|_| !own.has_leader).map(|it| (*it).clone()));
@@ -285,8 +287,8 @@ impl Quorum {
             (Some(_), outdated @ Participation::Outdated { .. }) => outdated,
             (Some(_), _) => Participation::Outdated { newest: None },
         });
-        // A controller that has lost entries may also have forgotten its vote for this leader's successor, so it forces
-        // a new election.
+        // This controller has lost entries, so it may also have lost a vote for a later leader. Force a new election,
+        // unless the sender became leader after the lost entries were written.
         if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
             return Ok(Some(vote_after(lost.leader_id.term)));
         }
@@ -295,7 +297,7 @@ impl Quorum {
         Ok(None)
     }
 
-    /// Checks a candidate's request before Raft gets it.
+    /// Checks a candidate's vote request before it is passed to Raft.
     ///
     /// # Errors
     /// Returns the reason why this controller does not vote for the candidate.
@@ -306,7 +308,8 @@ impl Quorum {
         if let Some(failure) = self.watch_failure().borrow().clone() {
             return Err(failure);
         }
-        // An unverified controller may vote: a candidate may have a majority that this controller cannot reach.
+        // Allow the vote while this controller is `Unverified`, because the candidate may be able to reach a majority
+        // that this controller cannot reach.
         let participation = self.participation();
         if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
             return Err("this controller abstains until it has caught up".to_owned());

@@ -1,8 +1,9 @@
 //! Tracks the last log entry that each member has acknowledged. If a member's log ends before that entry, the log has
 //! been rolled back, for example to a volume snapshot.
 //!
-//! The leader notes the committed entries that members acknowledge, and sends the table to all of them. Committed
-//! entries are never truncated, so a member that has lost nothing is never behind its acknowledgement.
+//! The leader records the last committed entry that each member has acknowledged, and sends this table to all members.
+//! Committed entries are never truncated, so a member's log ends before its entry in the table only if the member has
+//! lost data.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -55,7 +56,8 @@ impl Acknowledgements {
         self.changed.notified().await;
     }
 
-    /// Forgets former members, and flushes the table.
+    /// Removes the entries of Raft ids that are no longer members, and writes the remaining entries durably to the
+    /// store.
     pub async fn save(&self, is_member: impl Fn(RaftId) -> bool) -> io::Result<()> {
         self.by_member.lock().retain(|id, _| is_member(*id));
         self.store.write(vec![put(KEY, &pb::LogReport { acknowledged: self.to_pb(), ..Default::default() })])?;

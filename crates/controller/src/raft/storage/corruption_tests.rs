@@ -16,7 +16,8 @@ fn open(path: &Path) -> Result<Storage, OpenError> {
     Storage::open(path, BrokerId(1), DirectoryId::ZERO, None)
 }
 
-/// The files of a store that was written in two runs, so that sled has a snapshot of its page table.
+/// Writes a store and returns the paths and contents of its files. The store is reopened halfway, so that the files
+/// include a snapshot of sled's page table.
 async fn written_files() -> Vec<(PathBuf, Vec<u8>)> {
     let home = tempfile::tempdir().unwrap();
     for run in [0..ENTRIES / 2, ENTRIES / 2..ENTRIES] {

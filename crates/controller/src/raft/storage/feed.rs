@@ -5,7 +5,8 @@ use parking_lot::Mutex;
 use raftsman_metadata::MetadataImage;
 use tokio::sync::watch;
 
-/// The size limit of the recent entries that are kept for lagging watchers. Watchers further behind get a snapshot.
+/// The size limit for the recent entries that are kept for lagging watchers, such as brokers that replicate the
+/// metadata. A watcher that is further behind gets a snapshot.
 const MAX_TAIL_BYTES: usize = 2 << 20;
 const MAX_TAIL_BATCHES: usize = 4096;
 
@@ -23,11 +24,11 @@ struct FeedState {
     /// without a snapshot.
     tail: VecDeque<Bytes>,
     tail_bytes: usize,
-    /// The size of the entries since the last snapshot was requested.
+    /// The total size of the entries applied since the last snapshot was requested.
     log_bytes: u64,
 }
 
-/// What a watcher needs next, depending on its version.
+/// The result of [`MetadataFeed::read_from`]: what a watcher needs next to catch up with the metadata.
 #[derive(Debug)]
 pub(crate) enum FeedRead {
     UpToDate,
@@ -54,7 +55,7 @@ impl MetadataFeed {
         self.version.subscribe()
     }
 
-    /// Adds applied batches in encoded form, and the image after them.
+    /// Publishes newly applied entries: the encoded `batches`, and the `image` that results from them.
     pub fn advance(&self, image: MetadataImage, batches: Vec<Bytes>) {
         let version = image.version;
         let mut state = self.state.lock();
@@ -73,7 +74,7 @@ impl MetadataFeed {
         self.version.send_replace(version);
     }
 
-    /// Replaces the image by that of a snapshot.
+    /// Replaces the image with one loaded from a snapshot, and discards the retained batches.
     pub fn replace(&self, image: MetadataImage) {
         let version = image.version;
         *self.state.lock() = FeedState { image, ..FeedState::default() };

@@ -44,12 +44,12 @@ pub(crate) enum IdentityError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub cluster_id: Arc<str>,
-    /// The controller that this one promised to form the cluster with, which may be itself. `None` if this controller
-    /// joined an existing cluster instead.
+    /// The controller to which this controller has promised its help in forming the cluster, possibly itself. `None` if
+    /// this controller joined an existing cluster instead.
     pub promised_to: Option<RaftId>,
 }
 
-/// This controller's identity, kept in the store.
+/// This controller's Raft id and cluster, which are persisted in the metadata store.
 pub(crate) struct Identity {
     raft_id: RaftId,
     reformed_at_ms: AtomicU64,
@@ -70,8 +70,8 @@ pub(super) fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io
     Ok(Some(message))
 }
 
-/// Generates a new Raft id. The upper half is the `node.id`, so that ids sort like nodes; the lower half is random. 32
-/// bits are enough, because a node rarely needs a new id.
+/// Generates a new Raft id. The upper 32 bits are the `node.id`, so that Raft ids sort in the order of node ids. The
+/// lower 32 bits are random, which is enough to avoid collisions because a node rarely needs a new id.
 pub(super) fn generate_raft_id(node_id: BrokerId) -> RaftId {
     (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
 }
@@ -86,7 +86,7 @@ pub(super) fn put_reformed(reformed_at_ms: u64) -> Write {
 }
 
 impl Identity {
-    /// Reads the identity. An empty store gets a new one, which is flushed.
+    /// Reads the identity from the store. If the store is empty, generates a new Raft id and flushes it.
     ///
     /// # Errors
     /// The store is unreadable, or belongs to another node, directory or cluster.
@@ -141,7 +141,7 @@ impl Identity {
         self.raft_id
     }
 
-    /// When this member's quorum was last re-formed from one controller. 0 if it never was.
+    /// The wall time at which `raftsman quorum reform` last re-formed this member's quorum, or 0 if it never did.
     pub fn reformed_at_ms(&self) -> u64 {
         self.reformed_at_ms.load(Ordering::Relaxed)
     }
@@ -166,7 +166,8 @@ impl Identity {
         self.binding.subscribe()
     }
 
-    /// Changes the cluster binding if `decide` returns a new one. Returns the resulting binding once it is durable.
+    /// Calls `decide` with the current [`Binding`], and stores the new binding if `decide` returns one. Returns the
+    /// resulting binding once it is durable.
     ///
     /// # Errors
     /// The store cannot be written. The binding is unchanged.

@@ -25,14 +25,14 @@ const CHECKPOINT_ENTRIES: u64 = 4;
 
 /// Raft's log and vote in a [`MetaStore`].
 ///
-/// All writes go to the store in the order in which Raft makes them. A flush covers everything
-/// before it, so a vote and a log entry never reach the disk in the wrong order.
+/// Writes go to the store in the order in which Raft makes them, and a flush covers all earlier writes. Votes and log
+/// entries therefore never reach the disk out of order.
 #[derive(Clone)]
 pub(crate) struct LogStore {
     store: Arc<dyn MetaStore>,
     commit: Arc<GroupCommit>,
-    /// Tracks how far the snapshot on disk reaches, so that purging can wait for it. `None` in openraft's own test
-    /// suite, which purges without snapshots.
+    /// Tracks the last index that a snapshot on disk covers, so that a purge can wait for the snapshot. `None` in
+    /// openraft's own test suite, which purges without snapshots.
     snapshots: Option<SnapshotProgress>,
 }
 
@@ -160,7 +160,7 @@ pub(super) fn check_values(store: &dyn MetaStore) -> io::Result<()> {
     }
 }
 
-/// Writes entries, each split into values of the allowed size.
+/// Writes log entries to the store. Each entry is split into chunks of at most `MAX_VALUE_BYTES`.
 pub(super) fn write_entries(store: &dyn MetaStore, entries: impl Iterator<Item = Entry>) -> io::Result<()> {
     store.write(put_entries(entries)?)
 }
@@ -222,7 +222,7 @@ impl LogStore {
         Ok(LogState { last_purged_log_id, last_log_id: last.or(last_purged_log_id) })
     }
 
-    /// The id of the newest entry, or of the newest purged one.
+    /// Returns the id of the last log entry, or of the last purged entry if the log is empty.
     pub fn last_log_id(&self) -> io::Result<Option<LogId>> {
         Ok(self.state()?.last_log_id)
     }
@@ -238,8 +238,8 @@ impl LogStore {
         Ok(Some(pb::Checkpoint { log_id: Some(log_id_to_pb(&last.log_id)), checksum }))
     }
 
-    /// Appends an entry as committed, together with the vote for its leader and the writes in `others`. After a crash,
-    /// either all of these changes are there or none.
+    /// Atomically writes `entry`, a vote for the entry's leader, a commit index that covers the entry, and the writes
+    /// in `others`. Returns once they are flushed.
     pub(super) async fn force_commit(&self, entry: Entry, others: Vec<Write>) -> io::Result<()> {
         let log_id = entry.log_id;
         let mut batch = put_entries([entry].into_iter())?;
@@ -263,14 +263,14 @@ impl LogStore {
         self.commit.expected_flush_time()
     }
 
-    /// Flushes with Raft's clock paused, because Raft receives no messages during a flush. Otherwise a voter with a
-    /// slow disk would start another election after storing each vote.
+    /// Flushes the store. Raft receives no messages during a flush, so its clock is paused meanwhile. Otherwise a voter
+    /// with a slow disk would time out and start another election after storing each vote.
     async fn flush(&self) -> io::Result<()> {
         let _pause = Pause::begin();
         self.commit.wait_for_flush().await
     }
 
-    /// Whether no vote and no entry was ever stored.
+    /// Whether the store has never held a vote or a log entry.
     pub fn is_pristine(&self) -> io::Result<bool> {
         let log = self.state()?;
         Ok(log.last_log_id.is_none() && log.last_purged_log_id.is_none() && self.store.get(VOTE)?.is_none())
@@ -348,7 +348,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         write_entries(&*self.store, entries.into_iter()).map_err(|e| StorageIOError::write_logs(&e))?;
-        // openraft waits for the callback before it does anything else.
+        // Flush before returning. A background flush would gain nothing, because openraft waits for the callback before
+        // it does anything else.
         callback.log_io_completed(self.flush().await);
         Ok(())
     }

@@ -1,9 +1,9 @@
 //! Everything that a controller keeps on its disk.
 //!
-//! `log_store` keeps Raft's log and vote in the store, and `identity` the member's id and cluster.
-//! `acknowledgements` remembers how far the members' logs have reached. `state_machine` replays
-//! entries into the image, writes it to a `snapshot_file`, and passes it to the `feed`.
-//! `salvage` handles a corrupt directory.
+//! `log_store` keeps Raft's log and vote in the key-value store, and `identity` keeps the member's Raft id and cluster
+//! there. `acknowledgements` records the last entry that each member has acknowledged. `state_machine` replays entries
+//! into the metadata image, writes the image to a `snapshot_file`, and publishes it through `feed`. `salvage` recovers
+//! from a corrupt directory.
 
 pub(super) mod acknowledgements;
 #[cfg(test)]
@@ -92,7 +92,7 @@ impl OpenError {
     }
 }
 
-/// What an operator can do with a metadata directory that cannot be opened.
+/// Returns advice for an operator whose metadata directory cannot be opened.
 fn what_to_do(path: &Path) -> String {
     let path = path.display();
     format!(
@@ -110,7 +110,7 @@ pub(crate) struct Storage {
     pub acknowledgements: Acknowledgements,
     /// The state machine, initialized from the newest snapshot.
     pub state_machine: StateMachine,
-    /// Passes applied entries to all parts outside of Raft.
+    /// Publishes the applied metadata to the code outside of Raft.
     pub feed: Arc<MetadataFeed>,
 }
 
@@ -152,9 +152,8 @@ impl Storage {
     }
 }
 
-/// Checks that no entries are missing between the snapshot and the log. Earlier releases purged the
-/// log while the snapshot was still being written, and a node killed then lost the entries in
-/// between.
+/// Checks that no entries are missing between the snapshot and the log. Earlier releases could lose such entries: they
+/// purged the log while the snapshot was still being written, and the node could be killed in between.
 fn check_no_gap(purged: Option<u64>, in_snapshot: Option<u64>) -> io::Result<()> {
     if purged <= in_snapshot {
         return Ok(());

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-/// The bits of a mode that are for the group and for others.
+/// The permission bits for group and others.
 const NOT_OWNER: u32 = 0o077;
 
 /// Removes the permissions of group and others from a directory and everything in it, including files of earlier

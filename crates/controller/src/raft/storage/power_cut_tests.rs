@@ -1,5 +1,6 @@
-//! The writer and the reader of a power-cut test. `tests/power_cuts` runs both, and simulates a power failure in
-//! between. Ordinary test runs ignore them, because they need its environment variables.
+//! The writer and the reader of a power failure test. `tests/power_cuts` runs the writer, simulates a power failure,
+//! and then runs the reader. Both are `#[ignore]`d, because they need the environment variables that `tests/power_cuts`
+//! sets.
 
 use std::fs::File;
 use std::io::Write;
@@ -14,7 +15,7 @@ use raftsman_types::{BrokerId, DirectoryId, Uuid};
 use super::Storage;
 use crate::raft::types::{EncodedEntry, Entry, LogId, Vote};
 
-/// The store of a trial, and the file in which the writer notes what was flushed.
+/// Opens the store under test. Also returns the path of the file in which the writer lists its flushed writes.
 fn trial() -> (Storage, PathBuf) {
     let path = |variable| PathBuf::from(std::env::var_os(variable).expect("tests/power_cuts sets the paths"));
     let storage = Storage::open(&path("RAFTSMAN_POWER_CUT_DIRECTORY"), BrokerId(1), DirectoryId(Uuid([7; 16])), None);
@@ -25,7 +26,7 @@ fn log_id(index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(1 + index / 100, 1), index)
 }
 
-/// An entry of varying size: up to 40 KiB, sometimes as large as entries get.
+/// Builds an entry whose size depends on `index`. Most entries have up to 40 KB, and every eighth has 250 KB.
 fn entry(index: u64) -> Entry {
     let length = if index.is_multiple_of(8) { 250_000 } else { index * 7919 % 40_000 };
     let value = "x".repeat(length as usize);
@@ -35,7 +36,8 @@ fn entry(index: u64) -> Entry {
     Entry { log_id: log_id(index), payload: EntryPayload::Normal(EncodedEntry(batch.to_bytes())) }
 }
 
-/// Writes until it is killed, and records elsewhere what was reported as flushed.
+/// Writes votes, entries and snapshots until it is killed. Lists each write in the `acks` file once the store reports
+/// it as flushed.
 #[tokio::test]
 #[ignore = "run by tests/power_cuts"]
 async fn power_cut_writer() {
@@ -57,8 +59,7 @@ async fn power_cut_writer() {
     }
 }
 
-/// Reads what the writer left. Everything that was reported as flushed has to be there, in order
-/// and complete.
+/// Checks that every write listed in the `acks` file has survived the power failure, complete and in order.
 #[tokio::test]
 #[ignore = "run by tests/power_cuts"]
 async fn power_cut_reader() {

@@ -51,8 +51,9 @@ pub(super) fn open_for_salvage(store: &Path) -> io::Result<Option<SledStore>> {
     unless_corrupt(SledStore::open_incomplete(&copy))
 }
 
-/// Replaces the directory's content with one snapshot of what can still be read: the newest snapshot,
-/// and the entries after it up to the first corrupt one. Returns where the corrupt files are kept.
+/// Replaces the contents of a corrupt metadata directory with a single snapshot. The snapshot is built from the newest
+/// existing snapshot, plus the following log entries up to the first corrupt entry. Returns the directory to which the
+/// old files were moved.
 ///
 /// # Errors
 /// Nothing can be read, or the directory cannot be written.

@@ -1,9 +1,9 @@
 //! Snapshots of the metadata image: one checksummed file each, outside of the store.
 //!
-//! Layout: the magic bytes; the length of the head and the head (`raft.v1.SnapshotMeta`); parts
-//! (`controller.v1.SnapshotPart`), each after its length; and the CRC-32C of everything before.
-//! Lengths and CRC have four bytes, big-endian. The same bytes are sent to controllers that are too
-//! far behind.
+//! A file contains, in order: the magic bytes, a header (`raft.v1.SnapshotMeta`), one or more parts
+//! (`controller.v1.SnapshotPart`), and the CRC-32C of all preceding bytes. The header and each part are prefixed with
+//! their length. Lengths and the CRC are 32-bit big-endian integers. A controller that is too far behind receives a
+//! snapshot in the same format.
 //!
 //! Each snapshot is stored twice, because a corrupt snapshot cannot be rebuilt once its entries are purged from the
 //! log.
@@ -72,7 +72,8 @@ pub(in crate::raft) fn encode(meta: &SnapshotMeta, image: &MetadataImage) -> Vec
 }
 
 fn push(bytes: &mut Vec<u8>, message: &impl Message) {
-    // The length fits in a `u32`: a part has a few hundred KiB, and the head little more than the membership.
+    // The length fits in a `u32`: a snapshot part has a few hundred KiB, and the header holds little more than the
+    // membership.
     bytes.extend_from_slice(&(message.encoded_len() as u32).to_be_bytes());
     bytes.extend_from_slice(&message.encode_to_vec());
 }
@@ -85,7 +86,7 @@ fn pull<M: Message + Default>(bytes: &mut Bytes) -> io::Result<M> {
     M::decode(bytes.split_to(length)).map_err(corrupt)
 }
 
-/// Checks the checksum and returns the bytes that it covers, without the magic bytes.
+/// Verifies a snapshot file's magic bytes and checksum, and returns the bytes between them.
 fn checked_body(bytes: &[u8]) -> io::Result<&[u8]> {
     let body = bytes.strip_prefix(MAGIC).ok_or_else(|| corrupt("its header is invalid"))?;
     let (body, crc) = body.split_last_chunk::<4>().ok_or_else(|| corrupt("it ends early"))?;
@@ -187,7 +188,8 @@ impl SnapshotDirectory {
         &self.progress
     }
 
-    /// Fails all waits for snapshot progress, because a received snapshot cannot be installed.
+    /// Makes all current and future [`SnapshotProgress::wait_for`] calls fail. Called when a received snapshot cannot
+    /// be installed.
     pub fn give_up(&self, reason: &io::Error) {
         let why = format!("the received snapshot cannot be installed: {reason}");
         self.progress.0.send_modify(|progress| *progress = Err(why));

@@ -17,7 +17,8 @@ use crate::raft::types::{
 
 /// The pause before a snapshot that could not be written or read is tried again.
 const RETRY: Duration = Duration::from_millis(500);
-/// The size of the largest entry that is replayed on Raft's thread, which also carries votes and brokers' heartbeats.
+/// The size of the largest entry that is replayed on Raft's thread. Larger entries are replayed on a blocking thread,
+/// so that they do not delay votes and broker heartbeats.
 const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// The metadata image in memory. At startup the image is rebuilt from the newest snapshot and the log after it.
@@ -38,7 +39,8 @@ impl StateMachine {
     /// Creates the state machine from the newest snapshot, or with an empty image if there is no snapshot.
     ///
     /// # Errors
-    /// The snapshot cannot be read. Its part of the log may be purged, so there is no older state to return to.
+    /// The snapshot cannot be read. Replaying the log instead is not possible, because the entries that the snapshot
+    /// covers may have been purged.
     pub(super) fn open(snapshots: SnapshotDirectory, feed: Arc<MetadataFeed>) -> io::Result<StateMachine> {
         let mut state = AppliedState::default();
         if let Some(bytes) = snapshots.read_current()? {
@@ -49,7 +51,7 @@ impl StateMachine {
         Ok(StateMachine { state, snapshots, feed })
     }
 
-    /// Writes a snapshot to another directory.
+    /// Writes a snapshot of the current state to `directory`, instead of to this state machine's own directory.
     pub(super) fn write_snapshot_to(&self, directory: &SnapshotDirectory) -> io::Result<()> {
         write_snapshot(self.state.clone(), directory).map(|_| ())
     }
@@ -58,7 +60,8 @@ impl StateMachine {
         self.state.last_applied.map(|log_id| log_id.index)
     }
 
-    /// Replays an entry, and adds it to `applied` unless it is stale.
+    /// Replays an entry into the image, and appends its bytes to `applied`. A stale entry, which is based on an older
+    /// image version, is neither replayed nor appended.
     async fn apply_batch(&mut self, entry: EncodedEntry, applied: &mut Vec<Bytes>) -> io::Result<Applied> {
         let mut image = self.state.image.clone();
         let bytes = entry.0.clone();
@@ -175,8 +178,8 @@ pub(crate) struct SnapshotBuilder {
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
-    /// Retries until the snapshot is written. openraft treats an error as fatal, although the log still has all
-    /// entries.
+    /// Retries until the snapshot is written, because openraft treats any error as fatal. Waiting is safe, because the
+    /// log still has all entries.
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
         let state = self.state.clone();
         let snapshots = self.snapshots.clone();

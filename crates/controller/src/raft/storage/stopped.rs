@@ -25,7 +25,7 @@ pub struct LastState {
     pub acknowledged_index: u64,
 }
 
-/// The opened metadata directory of a controller that does not run.
+/// The open metadata directory of a stopped controller.
 pub struct StoppedController(pub(crate) Storage);
 
 impl StoppedController {
@@ -41,8 +41,8 @@ impl StoppedController {
         Ok(self.0.state_machine.applied_index().is_some() || self.0.log.last_log_id()?.is_some())
     }
 
-    /// Forms a cluster with this image as its first snapshot, in one atomic step. Raft passes the
-    /// snapshot to the other voters once they run.
+    /// Forms a cluster by atomically installing `image` as its first snapshot. Raft replicates the snapshot to the
+    /// other `voters` once they run.
     ///
     /// # Errors
     /// The directory cannot be written.

@@ -10,7 +10,7 @@ use super::log_store::{read_entries, write_entries};
 use super::shortage::shortage;
 use crate::raft::kv::{MetaStore, SledStore, Write};
 
-/// The size of log entries that are copied at a time.
+/// The approximate total size of the log entries that are copied in one batch.
 const COPIED_BYTES: usize = 256 << 10;
 
 /// Opens the store in a directory, or creates it.
@@ -60,7 +60,8 @@ fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<
 fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
     let to = SledStore::open(path)?;
     let mut settings = Vec::new();
-    // Copy everything except the log. These values are all small.
+    // Copy the keys with the prefix `m`, which is everything except the log. Their values are small and need no
+    // splitting.
     from.scan(b"m", b"n", &mut |key, value| {
         settings.push(Write::Put(key.to_vec(), value.to_vec()));
         ControlFlow::Continue(())
@@ -160,10 +161,10 @@ mod tests {
         let end = old_store(&path);
         fs::create_dir(home.path().join("store.copy")).unwrap();
         assert_whole(&open_store(&path).unwrap(), end);
-        // Interrupted between the two renames.
+        // Simulate a rewrite that was interrupted between its two renames.
         fs::rename(&path, home.path().join("store.original")).unwrap();
         assert_whole(&open_store(&path).unwrap(), end);
-        // Interrupted before the original was removed.
+        // Simulate a rewrite that was interrupted before it removed the original store.
         old_store(&home.path().join("store.original"));
         assert_whole(&open_store(&path).unwrap(), end);
         assert_eq!(files_in(home.path()), 1);

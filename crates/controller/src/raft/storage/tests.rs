@@ -43,7 +43,7 @@ fn setting(base_version: u64, value: &str) -> Vec<u8> {
     Batch::from(&MetadataEntry { base_version, records }).to_bytes().to_vec()
 }
 
-/// Applies an entry of this index and makes a snapshot of it.
+/// Applies a blank entry at `index`, and takes a snapshot that ends with that entry.
 async fn snapshot_at(storage: &mut Storage, index: u64) {
     storage.state_machine.apply([blank_ent(1, 1, index)]).await.unwrap();
     storage.state_machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
@@ -115,7 +115,7 @@ async fn everything_is_there_after_reopening() {
     assert_eq!(limited.len(), 2, "both fit into one message");
 }
 
-/// sled never flushes the files in `blobs/`, so a power failure may lose them.
+/// sled moves large pages from its main file to `blobs/`, which it never flushes. A power failure could lose them.
 #[tokio::test]
 async fn entries_of_any_size_stay_in_sleds_file() {
     let home = tempfile::tempdir().unwrap();
@@ -143,7 +143,7 @@ async fn what_an_interrupted_start_left_is_no_corruption() {
     open(&home).log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
     drop(open(&home));
     let store = home.path().join("store");
-    // An empty and a truncated snapshot of sled's page table.
+    // Leave two unfinished snapshots of sled's page table, one empty and one truncated.
     std::fs::write(store.join("snap.7FFFFFFFFFFFFFFF.generating"), b"").unwrap();
     std::fs::write(store.join("snap.7FFFFFFFFFFFFFF0.generating"), [7; 40]).unwrap();
     assert_eq!(open(&home).log.get_log_state().await.unwrap().last_log_id, Some(log_id(1, 1)));
@@ -160,7 +160,7 @@ async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     storage.log.blocking_append([blank_ent(1, 1, 0), blank_ent(1, 1, 1)]).await.unwrap();
     let (mut log, last) = (storage.log.clone(), log_id(1, 1000));
     let purging = tokio::spawn(async move { log.purge(last).await });
-    // The purge runs on the same thread, so it has been polled when this returns.
+    // Awaiting this write lets the purge task run, because both are on the same thread.
     storage.log.save_vote(&Vote::new(2, 2)).await.unwrap();
     assert_eq!(
         storage.log.get_log_state().await.unwrap().last_log_id,
@@ -189,7 +189,7 @@ async fn a_log_without_the_snapshot_it_was_purged_for_is_corrupt() {
     );
 }
 
-/// openraft treats a snapshot error as fatal.
+/// The write must be retried, because openraft treats a snapshot error as fatal.
 #[tokio::test]
 async fn a_snapshot_that_cannot_be_written_is_tried_again() {
     let home = tempfile::tempdir().unwrap();

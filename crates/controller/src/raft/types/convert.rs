@@ -1,5 +1,5 @@
-//! Converts Raft's types to and from `proto/raft.proto`, which is the format between controllers
-//! and on their disks.
+//! Converts Raft's types to and from the messages in `proto/raft.proto`, which are used both on the network and on
+//! disk.
 
 use std::collections::BTreeMap;
 

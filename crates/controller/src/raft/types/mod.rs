@@ -12,7 +12,8 @@ use raftsman_types::{BrokerId, DirectoryId};
 
 use pace::PacedRuntime;
 
-/// A member's id in Raft. Unlike a `node.id` it is never reused. See `storage::identity`.
+/// A member's id in Raft. Unlike a `node.id`, a Raft id is never reused: a node that loses its disk gets a new Raft id.
+/// See `storage::identity`.
 pub(crate) type RaftId = u64;
 
 /// An entry of the metadata log as Raft carries it: an encoded batch. Only the state machine
@@ -32,10 +33,10 @@ impl fmt::Display for EncodedEntry {
     }
 }
 
-/// What the state machine returns for an entry.
+/// The state machine's result of applying one log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Applied {
-    /// One of Raft's own entries, without metadata.
+    /// The entry was a blank or membership entry, which carries no cluster metadata.
     Nothing,
     /// A metadata entry.
     Entry {
@@ -45,7 +46,7 @@ pub(crate) enum Applied {
     },
 }
 
-/// A member of the quorum, with or without a vote.
+/// A member of the quorum, either a voter or a learner.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct QuorumNode {
     pub node_id: BrokerId,
@@ -60,7 +61,8 @@ pub(crate) fn format_address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// A vote that makes the leader of `term` step down, so that it has to win another election.
+/// Returns a vote in the term after `term`. Sent in a response, it makes the leader of `term` step down and forces a
+/// new election.
 pub(crate) fn vote_after(term: u64) -> Vote {
     Vote::new(term.saturating_add(1), 0)
 }

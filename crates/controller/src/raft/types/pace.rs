@@ -1,10 +1,10 @@
 //! The clock that openraft uses.
 //!
-//! openraft's timeouts are fixed when it starts, and its heartbeat interval is also the deadline of each append. So
-//! controllers whose round trip exceeds that interval could never commit anything. To avoid that, openraft's clock is
-//! slowed down by a factor, the pace, that depends on the distance. At pace 3, openraft's 100 ms take 300 ms.
-//! Controllers that are close to each other have pace 1, which is real time. A slow disk that the majority depends on
-//! raises the pace, too.
+//! openraft's timeouts are fixed at startup, and its heartbeat interval is also the deadline of each append.
+//! Controllers whose round-trip time exceeds that interval could therefore never commit anything. To avoid that,
+//! openraft's clock is slowed down by a factor, called the pace, that grows with the round-trip time. At pace 3, 100 ms
+//! on openraft's clock take 300 ms. Controllers that are close to each other have pace 1, which is real time. The pace
+//! also grows if the majority depends on a voter with a slow disk.
 //!
 //! The pace is thread-local, which works because Raft runs on a thread of its own.
 
@@ -16,8 +16,8 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use tokio::time::Instant;
 
-/// The reference point of the clock. [`PacedInstant`] adds `BEFORE_ORIGIN` to the time since then, so that subtracting
-/// a duration does not underflow.
+/// The instant from which the clock is measured. A [`PacedInstant`] is the time since `ORIGIN` plus `BEFORE_ORIGIN`, an
+/// offset that keeps subtractions from underflowing.
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
 
@@ -25,8 +25,8 @@ thread_local! {
     static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false }) };
 }
 
-/// A clock that runs `pace` times slower than real time. `paced` and `real` are its own time and the real time when it
-/// was last adjusted, both measured from `ORIGIN`.
+/// A clock that runs `pace` times slower than real time. At its last adjustment, this clock showed `paced` and the real
+/// time was `real`. Both are measured from `ORIGIN`.
 #[derive(Debug, Clone, Copy)]
 struct Clock {
     pace: f64,

@@ -66,7 +66,7 @@ pub async fn create_topic_of(
     assert_eq!(reply.results[0].error_code, 0, "{}", reply.results[0].error_message);
 }
 
-/// Follows the metadata until it has reached a version.
+/// Replicates the metadata until it reaches `version`, and returns the image.
 pub async fn watch_until(client: &mut ControllerClient<Channel>, version: u64) -> MetadataImage {
     watch(client, |image| image.version >= version).await
 }
@@ -138,7 +138,7 @@ impl Session {
         tokio::time::timeout(LIMIT, waiting).await.expect("the broker gets unfenced");
     }
 
-    /// Waits until the controller ends the session with the status that it is not active.
+    /// Waits until the controller closes the session with `UNAVAILABLE`, which means that it is no longer active.
     pub async fn until_closed(&mut self) {
         let waiting = async {
             loop {

@@ -33,7 +33,7 @@ pub struct Quorum {
     pub listener_limits: ListenerLimits,
 }
 
-/// An address that no other test listens on, so that connections are refused while the node is down.
+/// Returns a loopback address that no other test listens on, so that connections are refused while the node is down.
 fn own_address() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let process = std::process::id();
@@ -86,7 +86,7 @@ impl Node {
             authorizer: raftsman_metadata::Authorizer::NONE,
             inter_broker_security: raftsman_net::Security::Plaintext,
             controller_security: raftsman_net::Security::Plaintext,
-            // A pause of a busy machine must not cause an election.
+            // Use long election timeouts, so that a pause on a busy test machine causes no election.
             raft: RaftTimings {
                 election_timeout_min_ms: 1_000,
                 election_timeout_max_ms: 1_500,
@@ -130,7 +130,7 @@ impl Node {
         self.handle.as_ref().expect("the node runs").health()
     }
 
-    /// Waits until the controller's health is as wanted.
+    /// Waits until the controller's health satisfies `wanted`. `what` describes the condition for the panic on timeout.
     pub async fn until(&self, what: &str, wanted: impl FnMut(&ControllerHealth) -> bool) -> ControllerHealth {
         let mut health = self.handle.as_ref().expect("the node runs").watch_health();
         let reached = tokio::time::timeout(LIMIT, health.wait_for(wanted)).await;
@@ -148,7 +148,7 @@ impl Node {
 }
 
 impl Quorum {
-    /// Nodes that all list each other as voters; none runs yet.
+    /// Creates `count` nodes that all list each other as voters, without starting them.
     pub fn of(count: i32) -> Quorum {
         Quorum {
             nodes: (1..=count).map(Node::new).collect(),
@@ -176,8 +176,8 @@ impl Quorum {
         self.nodes[index].try_start(config).unwrap();
     }
 
-    /// Nodes with long election timeouts, so that a busy machine causes no election. A broken connection still causes
-    /// one immediately.
+    /// Like `of`, but with long election timeouts, so that a busy machine causes no election. A broken connection to
+    /// the leader still causes an election immediately.
     pub fn long_timeout(count: i32) -> Quorum {
         let mut quorum = Quorum::of(count);
         (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (2_500, 4_000);
@@ -196,8 +196,8 @@ impl Quorum {
         self
     }
 
-    /// Waits until every running node knows all of them as voters and sees the same active
-    /// controller; returns that one's index.
+    /// Waits until every running node sees all nodes as voters and knows an active controller. Returns the index of the
+    /// active controller.
     pub async fn until_whole(&self) -> usize {
         let count = self.nodes.len();
         for node in self.nodes.iter().filter(|node| node.handle.is_some()) {

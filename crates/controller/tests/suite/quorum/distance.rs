@@ -1,4 +1,4 @@
-//! Controllers that are far apart, or connected by a slow link.
+//! Tests with controllers that are far apart, or connected by a slow link.
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
@@ -18,7 +18,8 @@ use crate::quorum::cluster::{LIMIT, Quorum};
 struct Link {
     one_way: Duration,
     per_byte: Duration,
-    /// If set, the link stalls once, after the first request that names the cluster. Holds the end of the stall.
+    /// If set, the link stalls once, after the first request that contains `CLUSTER_ID`. The cell holds the time at
+    /// which the stall ends.
     stall: Option<&'static OnceLock<Instant>>,
 }
 
@@ -26,10 +27,10 @@ const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const STALL: Duration = Duration::from_secs(3);
 const DIRECT: Link = Link { one_way: Duration::ZERO, per_byte: Duration::ZERO, stall: None };
 const LONG: Link = Link { one_way: Duration::from_millis(120), ..DIRECT };
-/// 500 KB a second.
+/// A link with a bandwidth of 500 KB/s.
 const SLOW: Link = Link { per_byte: Duration::from_micros(2), ..DIRECT };
 
-/// A proxy to a node that delays all bytes. Connections are refused once it is dropped.
+/// A TCP proxy in front of a node, which delays all bytes. Dropping the proxy makes its address refuse connections.
 struct FarAway {
     address: SocketAddr,
     accepting: JoinHandle<()>,
@@ -91,7 +92,7 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
     tokio::join!(read, write);
 }
 
-/// Three controllers, and a proxy for each.
+/// Starts three controllers that reach each other through proxies with the given `links`. Returns the proxies.
 async fn far_apart(quorum: &mut Quorum, links: [Link; 3]) -> Vec<Option<FarAway>> {
     let mut ways = Vec::new();
     for (node, link) in quorum.nodes.iter().zip(links) {
@@ -117,7 +118,7 @@ async fn far_apart(quorum: &mut Quorum, links: [Link; 3]) -> Vec<Option<FarAway>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     let mut quorum = Quorum::of(3);
-    // A slow disk must not cause an election.
+    // Use long election timeouts, so that a slow disk on the test machine causes no election.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
     let mut ways = far_apart(&mut quorum, [LONG; 3]).await;
     let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");

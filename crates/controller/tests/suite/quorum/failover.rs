@@ -9,7 +9,8 @@ use crate::quorum::cluster::Quorum;
 #[tokio::test(flavor = "multi_thread")]
 async fn another_controller_is_active_right_after_the_active_one_stopped() {
     let mut quorum = Quorum::of(3);
-    // Raft's own timers would need minutes, so only failure detection can elect a new leader in time.
+    // With these timeouts, a regular Raft election would take minutes. The test passes only if the controllers detect
+    // the leader's failure from the broken connection.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (300_000, 600_000);
     for index in 0..3 {
         quorum.start(index);
@@ -29,7 +30,7 @@ async fn another_controller_is_active_right_after_the_active_one_stopped() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_active_controller_without_a_majority_stands_down() {
     let mut quorum = Quorum::of(3);
-    // The leader must not change before the followers stop, even on a busy machine.
+    // Use long election timeouts, so that the leader does not change before the followers stop, even on a busy machine.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
     let mut quorum = quorum.all_started().await;
     let active = quorum.until_whole().await;
@@ -49,7 +50,8 @@ async fn an_active_controller_without_a_majority_stands_down() {
     assert!(version > alone.metadata_version, "whoever is active has written a new Activate");
 }
 
-/// While a leader restarts, the other controllers may have elected a successor, or stopped.
+/// A restarted leader must not resume its leadership, because the other controllers may have elected a successor or
+/// stopped in the meantime.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_active_controller_that_is_alone_rejects_requests_at_once() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;
@@ -129,11 +131,11 @@ async fn a_controller_that_is_far_behind_gets_a_snapshot() {
     quorum.start(behind);
     quorum.nodes[behind].until("caught up", |h| h.metadata_version >= version).await;
     assert_eq!(snapshots(&quorum, behind), 1, "it came by snapshot");
-    // The controller replicates the log from the snapshot on, also after a restart.
+    // The controller keeps the state from the received snapshot across a restart.
     quorum.nodes[behind].stop();
     quorum.start(behind);
     quorum.nodes[behind].until("restored", |h| h.metadata_version >= version).await;
-    // The controller has no batches from before its snapshot: a new watcher gets the image in parts.
+    // The controller has no log entries from before its snapshot, so a new watcher must receive a snapshot.
     let mut client = quorum.nodes[behind].client().await;
     let image = crate::quorum::brokers::watch_until(&mut client, version).await;
     assert_eq!(image.broker_epoch(raftsman_types::BrokerId(1)).map(|e| e.0), Some(epoch));

@@ -11,7 +11,8 @@ async fn three_controllers_form_one_cluster_in_any_order() {
         for index in order {
             quorum.start(index);
             if index == order[1] {
-                // A majority may form before the last one is there.
+                // Let the first two controllers, which are a majority, begin to form the cluster before the third
+                // starts.
                 quorum.nodes[order[0]].until("bound", |h| h.bound_to.is_some()).await;
             }
         }
@@ -127,7 +128,7 @@ async fn a_controller_that_is_in_no_list_loses_its_vote() {
     let mut quorum = Quorum::started(4).await;
     quorum.until_whole().await;
     let shorter: Vec<Voter> = quorum.config(0).voters.into_iter().take(3).collect();
-    // A rolling restart.
+    // Restart the first three controllers one by one, with a voter list that omits the fourth.
     for index in 0..3 {
         assert_eq!(quorum.nodes[3].health().voters, 4, "a list that some have changes nothing");
         quorum.nodes[index].stop();
@@ -270,7 +271,7 @@ async fn nothing_forms_from_different_lists_until_they_agree() {
     quorum.active().await;
 }
 
-/// Asserts that no cluster forms, for longer than forming one takes.
+/// Asserts that no cluster forms within two seconds, which is longer than formation normally takes.
 async fn assert_nothing_forms(quorum: &Quorum) {
     let waited = tokio::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
     assert!(waited.is_err(), "a cluster was formed");

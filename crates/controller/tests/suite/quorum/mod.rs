@@ -1,4 +1,5 @@
-//! Controllers with real sockets, threads and disks in one process. Everything waits on conditions.
+//! Tests that run several controllers in one process, with real sockets, threads and disks. The tests wait for
+//! conditions instead of sleeping for fixed times.
 
 mod brokers;
 mod cluster;

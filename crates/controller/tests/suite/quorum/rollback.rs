@@ -18,7 +18,7 @@ fn restore_snapshot(node: &Node) {
     std::fs::rename(node.metadata_dir().with_extension("snapshot"), node.metadata_dir()).unwrap();
 }
 
-/// Commits entries, and returns the metadata version once all running controllers have it.
+/// Commits two metadata entries, and returns the resulting version once all running controllers have applied it.
 async fn change_metadata(quorum: &Quorum, broker_id: i32) -> u64 {
     let active = &quorum.nodes[quorum.active().await];
     let (before, mut client) = (active.health().metadata_version, active.client().await);
@@ -44,11 +44,12 @@ async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
     quorum.start(active);
     quorum.start((active + 1) % 3);
     let after = term(&quorum.nodes[quorum.active().await]).await;
-    // A busy controller may report no term.
+    // `after` is `None` if Raft was too busy to report its metrics in time.
     assert!(after.is_none() || after > before, "{after:?} after {before:?}");
 }
 
-/// No majority exists without the restored voter, and the leader remembers its longer log.
+/// The leader needs the restored voter for a majority, but has recorded entries as acknowledged that this voter no
+/// longer has.
 #[tokio::test(flavor = "multi_thread")]
 async fn one_of_two_voters_is_restored_while_the_leader_runs() {
     let mut quorum = Quorum::long_timeout(2).all_started().await;
@@ -73,7 +74,7 @@ async fn two_outdated_voters_elect_the_newest_log() {
     let version = change_metadata(&quorum, 2).await;
     quorum.nodes.iter_mut().for_each(Node::stop);
     quorum.nodes[..2].iter().for_each(restore_snapshot);
-    // The voter with the newest log runs first, so that the others learn that they are outdated.
+    // Start the voter with the newest log first, so that the two restored voters learn that their logs are outdated.
     (0..3).rev().for_each(|index| quorum.start(index));
     assert_eq!(quorum.active().await, 2);
     for node in &quorum.nodes {

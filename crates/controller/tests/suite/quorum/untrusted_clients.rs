@@ -1,4 +1,4 @@
-//! Untrusted clients at the controllers' listeners.
+//! Tests that untrusted clients cannot exhaust the connections of the controllers' listeners.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::quorum::brokers::{create_topic, register, session};
 use crate::quorum::cluster::{LIMIT, Quorum};
 
-/// An address that no test's node has.
+/// The untrusted client's IP address, which differs from the addresses of all test nodes.
 const UNTRUSTED_CLIENT: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 255, 0, 9));
 
 async fn connect(from: IpAddr, to: SocketAddr) -> TcpStream {
@@ -30,7 +30,7 @@ async fn until_the_end(mut socket: TcpStream) {
 /// empty for a rejected connection.
 async fn is_let_in(from: IpAddr, to: SocketAddr) -> bool {
     let mut socket = connect(from, to).await;
-    // The write fails if the server has closed the connection.
+    // Ignore a write error, which occurs if the server has already closed the connection.
     let _ = socket.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await;
     let mut length = [0; 3];
     socket.read_exact(&mut length).await.is_ok() && length != [0; 3]
@@ -42,8 +42,8 @@ async fn until_let_in(from: IpAddr, to: SocketAddr) {
     timeout(LIMIT, trying).await.unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {from} to be let in"));
 }
 
-/// Connects until the untrusted client has `places` connections and further ones are closed. The returned tasks keep
-/// the connections open.
+/// Opens more than `places` connections as the untrusted client, and checks that the server keeps exactly `places` of
+/// them. The returned tasks hold those connections open.
 async fn fill(to: SocketAddr, places: usize) -> JoinSet<()> {
     const TOO_MANY: usize = 5;
     let mut connections = JoinSet::new();
@@ -66,7 +66,7 @@ async fn untrusted_clients_fill_the_listeners_and_the_quorum_and_a_broker_go_on(
     for index in 0..3 {
         quorum.start(index);
         let node = &quorum.nodes[index];
-        // The untrusted client gets 24 connections, which is half of the unreserved ones.
+        // One untrusted address may use half of the 48 unreserved connections, which is 24.
         untrusted_clients.push(fill(format!("{}:{}", node.host, node.port).parse().unwrap(), 24).await);
     }
     let active = quorum.until_whole().await;
@@ -96,7 +96,8 @@ async fn a_full_listener_reserves_connections_for_voters_and_registered_brokers(
     quorum.until_whole().await;
     let node = &quorum.nodes[0];
     let to: SocketAddr = format!("{}:{}", node.host, node.port).parse().unwrap();
-    // The broker's listener is at 127.0.0.1. The client holds one unreserved connection.
+    // Register a broker at 127.0.0.1, so that connections are reserved for that address. `client` itself holds one
+    // unreserved connection.
     let mut client = node.client().await;
     register(&mut client, 1).await;
 

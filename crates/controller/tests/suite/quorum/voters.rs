@@ -1,4 +1,4 @@
-//! Voters that are added and removed by request.
+//! Tests of adding and removing voters with AddRaftVoter and RemoveRaftVoter.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use tonic::Code;
 
 use crate::quorum::cluster::{LIMIT, Node, Quorum};
 
-/// Sends a request to whichever of the nodes is active, as another controller forwards it.
+/// Sends a Kafka request through the gRPC method `Forward`, trying each of `nodes` until the active controller
+/// responds.
 async fn forward<R: Request>(nodes: &[&Node], request: &R) -> R::Response {
     let mut body = Writer::new();
     request.encode(&mut body, 0).unwrap();
@@ -66,7 +67,7 @@ fn outcome(code: i16, message: &str) -> (ErrorCode, String) {
 
 const DONE: (ErrorCode, String) = (ErrorCode::None, String::new());
 
-/// The first node forms a cluster, and the others join it as observers.
+/// Starts three nodes. The first forms a cluster, and the other two join it as observers.
 async fn one_and_observers(joins_as_voter: bool) -> [Node; 3] {
     let mut nodes = [1, 2, 3].map(Node::new);
     let bootstrap_servers = vec![(nodes[0].host.clone(), nodes[0].port)];
@@ -87,7 +88,7 @@ async fn until_voters(nodes: &[&Node], voters: usize, learners: usize) {
     }
 }
 
-/// Waits until a controller has another one's present address.
+/// Waits until `node`'s DescribeQuorum response lists the current address of `other`.
 async fn until_known(node: &Node, other: &Node) {
     let (mut client, address) = (node.client().await, format!("{}:{}", other.host, other.port));
     let asking = async {
@@ -147,7 +148,7 @@ async fn controllers_can_ask_for_their_vote_themselves() {
     until_voters(&nodes.each_ref(), 3, 0).await;
 }
 
-/// The equivalent of Kafka's UpdateRaftVoter.
+/// A voter that moves announces its new address. Kafka uses UpdateRaftVoter for this.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_voter_tells_the_others_its_new_address() {
     let [first, mut second, mut third] = one_and_observers(true).await;

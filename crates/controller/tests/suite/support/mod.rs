@@ -1,4 +1,5 @@
-//! A cluster's metadata without a cluster: requests are decided and replayed immediately.
+//! A test harness that runs the controller's decisions without Raft or brokers. Each request is decided, and its
+//! records are replayed immediately.
 
 pub mod operations;
 pub mod reports;
@@ -40,12 +41,12 @@ pub struct World {
     pub reports: reports::Reports,
     pub rng: StdRng,
     pub wall_time: WallTime,
-    /// Every entry ever replayed.
+    /// All log entries that have been replayed into `image`.
     pub log: Vec<MetadataEntry>,
 }
 
 impl World {
-    /// A formed cluster without brokers.
+    /// Creates a cluster that is formed but has no brokers.
     pub fn new(settings: ClusterSettings) -> World {
         World::formed_by(Controllers::default(), settings)
     }
@@ -99,7 +100,7 @@ impl World {
         decide::decide(&context, request, &mut self.rng)
     }
 
-    /// Decides a request and replays what was decided.
+    /// Decides a request, and replays the resulting records into `image`.
     pub fn run(&mut self, request: &Request) -> Outcome {
         let outcome = self.decide(request);
         for records in &outcome.entries {
@@ -121,12 +122,12 @@ impl World {
         self
     }
 
-    /// Any registered broker, as the sender of an administrator's request.
+    /// Returns an arbitrary registered broker, to use as the sender of a forwarded request.
     pub fn any_sender(&self) -> BrokerReference {
         self.reference(self.image.brokers.keys().next().map_or(-1, |id| id.0))
     }
 
-    /// A client's request.
+    /// Wraps a Kafka request as if a broker had forwarded it for the user alice.
     pub fn forwarded(&self, version: i16, request: KafkaRequest) -> Request {
         let alice = Caller::of(Principal::User("alice".into()));
         let caller = Caller { address: Some([192, 0, 2, 1].into()), listener: Some("L".into()), ..alice };
@@ -138,7 +139,8 @@ impl World {
         self.forwarded(7, KafkaRequest::CreateTopics(request))
     }
 
-    /// Moves partitions to these replicas, or cancels their moves.
+    /// Builds a request that reassigns `partitions` to the replicas `to`, or cancels their reassignments if `to` is
+    /// `None`.
     pub fn reassign(&self, topic: &str, partitions: impl IntoIterator<Item = i32>, to: Option<Vec<i32>>) -> Request {
         let partition = |partition_index| ReassignablePartition { partition_index, replicas: to.clone() };
         let partitions = partitions.into_iter().map(partition).collect();
@@ -157,7 +159,7 @@ impl World {
         self.image.partition(self.at(topic, partition)).expect("the test created it").clone()
     }
 
-    /// The leader proposes an ISR, with the current epochs.
+    /// Builds the AlterPartition request with which the current leader proposes `isr`, using the current epochs.
     pub fn alter_isr(&self, topic: &str, partition: i32, isr: &[i32]) -> AlterPartition {
         let state = self.partition(topic, partition);
         let leader = state.leader.unwrap_or(BrokerId::NONE);
@@ -176,8 +178,8 @@ impl World {
     }
 }
 
-/// The registration for start number `start` of a broker. Every start follows an unclean shutdown, on the same machine
-/// and disk.
+/// Builds a broker's registration. `start` numbers the broker's restarts and determines its incarnation id. The
+/// registration always reports an unclean shutdown, and the same boot id and log directory.
 pub fn registration(broker: i32, start: u8) -> RegisterBroker {
     RegisterBroker {
         broker: BrokerId(broker),
@@ -204,7 +206,8 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
     }
 }
 
-/// The parts of an entity, and its keys with their new values.
+/// A quota change: the entity as (type, name) pairs, and (quota key, new value) pairs. A value of `None` removes the
+/// quota.
 pub type QuotaChange<'a> = (&'a [(&'a str, Option<&'a str>)], &'a [(&'a str, Option<f64>)]);
 
 pub fn alter_quotas(changes: &[QuotaChange<'_>]) -> AlterClientQuotasRequest {

@@ -1,4 +1,5 @@
-//! Random operations on a small cluster, of every kind that the controller decides.
+//! Generates random operations on a small cluster for property tests, covering every kind of request that the
+//! controller decides.
 
 use proptest::prelude::*;
 use raftsman_controller::decide::{AssignDirectories, DirectoryAssignment, KafkaRequest, ProposedMove, Request};
@@ -21,7 +22,7 @@ use super::{World, alter_quotas, directory, new_topic, registration};
 #[derive(Debug, Clone, Copy)]
 pub enum Disks {
     First,
-    /// The first directory is gone.
+    /// The broker has only its second directory, as if the first disk had been replaced.
     Replaced,
     Both,
     FirstFailed,
@@ -173,7 +174,8 @@ fn register(world: &World, op: &Op) -> Option<Request> {
 fn isr_request(world: &World, pick: u8, members: u8, stale: bool, recovered: bool) -> Option<Request> {
     let (topic, partition) = picked(world, pick)?;
     let state = world.partition(topic, partition);
-    // Usually a valid ISR: the leader and some of the other replicas.
+    // Pick a subset of the replicas from the bits of `members`. The leader is almost always included, so that most
+    // proposed ISRs are valid.
     let chosen = state.replicas.iter().enumerate();
     let chosen = chosen.filter(|(at, id)| members & (1 << at) != 0 || (members < 250 && state.leader == Some(**id)));
     let isr: Vec<i32> = chosen.map(|(_, id)| id.0).collect();
@@ -185,7 +187,8 @@ fn isr_request(world: &World, pick: u8, members: u8, stale: bool, recovered: boo
     Some(Request::AlterPartition(request))
 }
 
-/// The request for an operation. `None` if the operation has no target.
+/// Builds the request for an operation. Returns `None` if there is nothing to send, for example if no partition exists
+/// yet.
 pub fn request(world: &World, op: &Op) -> Option<Request> {
     Some(match op {
         Op::Register { .. } => return register(world, op),

@@ -1,4 +1,4 @@
-//! What the brokers' heartbeats have reported.
+//! Simulates the reports that brokers send in their heartbeats.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use crate::transcripts::{number, numbers};
 
 #[derive(Default)]
 pub struct Reports {
-    /// The logs of all partitions. Until a test sets them, all brokers have reported the same log long ago.
+    /// The log that each broker reports for every partition. `None` means that all brokers reported identical logs long
+    /// ago.
     pub logs: Option<BTreeMap<BrokerId, ReportedLog>>,
     pub since_last_log: Duration,
     pub generations: BTreeMap<BrokerId, Generations>,
@@ -21,8 +22,8 @@ pub struct Reports {
 }
 
 impl Reports {
-    /// A step of a transcript. `log 1 50 2:90 0:40` means that broker 1 has the high watermark 50, and
-    /// that its epoch 2 ends at offset 90 and its epoch 0 at 40.
+    /// Performs a transcript's `report` step. For example, `log 1 50 2:90 0:40` means that broker 1 reports the high
+    /// watermark 50, leader epoch 2 ending at offset 90, and leader epoch 0 ending at offset 40.
     pub fn perform(&mut self, words: &[&str]) {
         match words {
             ["nothing"] => *self = Reports { logs: Some(BTreeMap::new()), ..Reports::default() },

@@ -1,4 +1,4 @@
-//! Records and replies as one short line each.
+//! Formats metadata records and replies as short lines of text, for transcripts and assertions.
 
 use std::fmt::Write;
 

@@ -10,14 +10,15 @@ use raftsman_protocol::messages::expire_delegation_token::ExpireDelegationTokenR
 use raftsman_protocol::messages::renew_delegation_token::RenewDelegationTokenRequest;
 use raftsman_sasl::TokenKey;
 
-/// Tokens are valid for 100 ms and live for 1,000 ms at most.
+/// Returns settings that enable delegation tokens, with an expiry time of 100 ms and a maximum lifetime of 1,000 ms.
 pub fn with_tokens() -> ClusterSettings {
     let key = Some(TokenKey::new("key"));
     let tokens = TokenSettings { key, max_lifetime_ms: 1000, expiry_time_ms: 100, ..Default::default() };
     ClusterSettings { tokens, ..Default::default() }
 }
 
-/// Deletes users by name and mechanism, and sets others with that many iterations.
+/// Builds an AlterUserScramCredentials request. `deleted` holds (user, mechanism) pairs, and `set` holds (user,
+/// mechanism, iterations) triples.
 pub fn alter_users(deleted: &[(&str, i8)], set: &[(&str, i8, i32)]) -> KafkaRequest {
     let deletion = |&(name, mechanism): &(&str, i8)| ScramCredentialDeletion { name: Str::copy_from(name), mechanism };
     let upsertion = |&(name, mechanism, iterations): &(&str, i8, i32)| ScramCredentialUpsertion {
@@ -33,7 +34,7 @@ pub fn alter_users(deleted: &[(&str, i8)], set: &[(&str, i8, i32)]) -> KafkaRequ
     })
 }
 
-/// Owner and renewers are principals, like `User:ann`.
+/// Builds a CreateDelegationToken request. `owner` and `renewers` are principals, such as `User:ann`.
 pub fn create_token(owner: Option<&str>, renewers: &[&str], max_lifetime_ms: i64) -> KafkaRequest {
     let parts = |principal: &str| principal.split_once(':').map(|(a, b)| (Str::copy_from(a), Str::copy_from(b)));
     let (owner_principal_type, owner_principal_name) = owner.and_then(parts).unzip();
