@@ -1,14 +1,16 @@
-//! Who may commit offsets, for all kinds of groups.
+//! Validates offset commits for all group types.
 //!
 //! Most clients commit offsets by topic name, without the topic id. After a topic is deleted and recreated, a member
 //! may therefore commit its position in the deleted topic, and the group would skip that many records of the new topic.
-//! Such an offset is *outdated*. An outdated offset is not stored, but the commit succeeds, because clients would retry
-//! it after an error. If the group has no offset for the new topic, offset 0 is stored instead: the member may be
-//! reading the new topic already, and `auto.offset.reset=latest` would skip the remaining records when the partition is
+//! Such an offset is called *outdated*.
+//!
+//! An outdated offset is not stored. The commit still succeeds, because clients would retry it after an error. If the
+//! group has no offset for the new topic, offset 0 is stored instead. The member may be reading the new topic already,
+//! and without a stored offset, `auto.offset.reset=latest` would skip the remaining records when the partition is
 //! reassigned. In a transaction, an outdated offset is rejected, so that the transaction is aborted.
 //!
-//! Classic groups are exempt. Their members keep their partitions and reset their positions
-//! themselves, so a valid offset cannot be told from an outdated one.
+//! Commits to classic groups are not checked for outdated offsets. Their members keep their partitions and reset their
+//! positions themselves, so the coordinator cannot distinguish a valid offset from an outdated one.
 
 use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse};
 use raftsman_types::ErrorCode;
@@ -51,9 +53,9 @@ impl Groups {
         ctx.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
-    /// Handles a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them (KIP-447). Unlike
-    /// OffsetCommit, the request is accepted while the members wait for a new assignment, and does not renew the
-    /// member's session.
+    /// Handles TxnOffsetCommit. If the client sends a member id and a generation, they are used to fence zombie
+    /// producers (KIP-447). Unlike OffsetCommit, the request is accepted while the members wait for a new assignment,
+    /// and does not renew the member's session.
     pub(super) fn commit_in_transaction(
         &mut self,
         ctx: &mut EventContext<'_>,
@@ -81,7 +83,7 @@ impl Groups {
     }
 
     /// Returns the records and the response for an offset commit. Validates the sender if the group is a consumer or
-    /// streams group. For a classic group, the caller has already done so.
+    /// streams group. For a classic group, the caller must already have validated the sender.
     fn decide_checked_commit(
         &self,
         ctx: &EventContext<'_>,
@@ -131,8 +133,9 @@ impl Groups {
             let sender = group.member(member_id);
             let inputs = sender.map(|member| self.deleted_topics.outdated_inputs(group, member)).unwrap_or_default();
             let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
-                // A deleted topic's offsets are removed when its tasks are marked as outdated. A stored offset above 0
-                // therefore shows that this topic is not the deleted one.
+                // `inputs` holds the input partitions of tasks that may have read a deleted topic. The deleted topic's
+                // offsets were removed at that time. If a partition has a stored offset above 0, its topic is therefore
+                // not the deleted topic.
                 inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
                     || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
             };
@@ -150,7 +153,8 @@ impl Groups {
     }
 }
 
-/// The group's offset in a partition, unless it belongs to an earlier topic of that name.
+/// Returns the group's committed offset for a partition. Returns `None` if there is no offset, or if it belongs to a
+/// deleted topic of the same name.
 fn stored_offset(state: &State, group_id: &str, topic: &OffsetCommitRequestTopic, partition: i32) -> Option<i64> {
     let value = state.group(group_id)?.offsets.get(&topic.name)?.get(&partition)?;
     (value.topic_id.is_zero() || value.topic_id == topic.topic_id).then_some(value.offset)

@@ -22,9 +22,9 @@ impl Group {
         if generation_id == self.generation { Ok(()) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
-    /// Checks that the sender of an OffsetCommit may commit. A consumer that assigns partitions
-    /// itself (negative generation) may commit while the group is empty. A member may commit in its
-    /// own generation, except between joining and receiving its assignment.
+    /// Checks that the sender of an OffsetCommit may commit. A consumer with manually assigned partitions, which sends
+    /// a negative generation, may commit while the group is empty. A member may commit in the current generation,
+    /// except in the state `CompletingRebalance`.
     pub(crate) fn check_commit(
         &self,
         generation_id: i32,
@@ -39,8 +39,8 @@ impl Group {
         if self.state == GroupState::CompletingRebalance { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 
-    /// Checks that the sender of a TxnOffsetCommit may commit. Clients before Kafka 2.5 send
-    /// neither member nor generation.
+    /// Checks that the sender of a TxnOffsetCommit may commit. A request without a member id and a generation is
+    /// accepted, because clients before Kafka 2.5 send neither.
     pub(crate) fn check_commit_in_transaction(
         &self,
         generation_id: i32,
@@ -61,7 +61,8 @@ impl Group {
         if self.is_in_use() && !self.has_consumers() { Err(ErrorCode::NonEmptyGroup) } else { Ok(()) }
     }
 
-    /// Whether the group subscribes to the topic. Consumers with unknown subscriptions are assumed to read all topics.
+    /// Whether the group subscribes to `topic`. If the members are consumers whose subscriptions are unknown, the group
+    /// is assumed to subscribe to all topics.
     pub(crate) fn is_subscribed_to(&self, topic: &Str) -> bool {
         self.subscribed_topics.as_ref().map_or(self.has_consumers(), |topics| topics.contains(topic))
     }

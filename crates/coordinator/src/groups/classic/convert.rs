@@ -14,8 +14,8 @@ use crate::groups::consumer_protocol::{self, Partitions};
 use crate::groups::{EventContext, Reply};
 
 impl Group {
-    /// Converts the members to consumer group members, each with its id and its partitions. The error says why the
-    /// group cannot be converted.
+    /// Converts the members for a consumer group. Returns each member's id, metadata and assigned partitions, or the
+    /// reason why the group cannot be converted.
     pub(crate) fn to_consumer_members(
         &self,
         image: &MetadataImage,

@@ -8,7 +8,7 @@ use super::{Group, GroupState, Member};
 
 /// The first version of DescribeGroups that returns GROUP_ID_NOT_FOUND for an unknown group (KIP-1043).
 const NOT_FOUND_FROM: i16 = 6;
-/// The group type that ListGroups shows (KIP-848 added others).
+/// The group type that ListGroups reports for classic groups.
 const GROUP_TYPE: &str = "classic";
 
 impl Group {
@@ -42,7 +42,7 @@ impl Group {
     }
 }
 
-/// Describes a group that only stores offsets.
+/// Builds the DescribeGroups entry for a group that has committed offsets but no group metadata.
 pub(crate) fn describe_stored(group_id: &Str) -> DescribedGroup {
     DescribedGroup {
         group_id: group_id.clone(),
@@ -63,7 +63,7 @@ pub(crate) fn describe_absent(group_id: &Str, version: i16, what: &str) -> Descr
     described
 }
 
-/// Lists a group that only stores offsets.
+/// Builds the ListGroups entry for a group that has committed offsets but no group metadata.
 pub(crate) fn list_stored(group_id: &Str) -> ListedGroup {
     listed(group_id.clone(), Str::default(), GroupState::Empty)
 }

@@ -6,7 +6,8 @@ use crate::runtime::Deadlines;
 use crate::{Client, Incident, Missed};
 
 impl Group {
-    /// Handles a session timeout: removes the member, unless its session was renewed or it is waiting for a response.
+    /// Handles a member's session timer. Removes the member, unless its session was renewed or it is waiting for a
+    /// JoinGroup or SyncGroup response.
     pub(crate) fn on_session_timeout(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         let now = ctx.now.monotonic;
         let Some(member) = self.members.get_mut(member_id) else { return };
@@ -23,7 +24,7 @@ impl Group {
         self.set_session(ctx, member_id, ends);
     }
 
-    /// Removes a member that has missed a deadline.
+    /// Removes a member that has not sent a heartbeat, JoinGroup or SyncGroup in time, and reports the removal.
     pub(super) fn expel(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, missed: Missed) {
         let Some(member) = self.members.get(member_id) else { return };
         let timeout = if missed == Missed::Heartbeat { member.session_timeout } else { member.rebalance_timeout };
@@ -33,7 +34,8 @@ impl Group {
         self.remove_member(ctx, member_id);
     }
 
-    /// Forgets a member id that was handed out but not used in time.
+    /// Forgets a member id that was issued with MEMBER_ID_REQUIRED, because the client has not rejoined with it in
+    /// time.
     pub(crate) fn on_pending_timeout(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
         self.pending.remove(member_id);
         self.complete_join_if_all_joined(ctx);

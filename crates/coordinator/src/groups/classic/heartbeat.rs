@@ -8,12 +8,13 @@ use super::{Group, GroupState};
 use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
-/// How long a new member may wait for its first join to complete, during which it cannot send heartbeats. The timeout
-/// removes the members that are left behind when a client gives up and joins again.
+/// The session timeout of a new member until its first join completes. The member cannot send heartbeats during that
+/// time. This timeout removes the member if its client has given up and joined again under a new member id.
 const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Group {
-    /// Renews a member's session and tells it whether it has to join again.
+    /// Handles Heartbeat: renews the member's session, and responds with REBALANCE_IN_PROGRESS if the member has to
+    /// rejoin.
     pub(crate) fn heartbeat(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &HeartbeatRequest) {
         let error = match self.check_heartbeat(request) {
             Err(error) => error,

@@ -56,7 +56,8 @@ impl Group {
         }
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
-                // Only dynamic members get a pending member id, so a static member cannot own this one.
+                // Reject a static member that uses a pending member id, because such ids are issued only to dynamic
+                // members.
                 return Err(reject(ErrorCode::UnknownMemberId));
             }
             self.forget_pending(ctx, &request.member_id);
@@ -179,7 +180,7 @@ impl Group {
         }
     }
 
-    /// Updates a known member from its request. The response is sent at the end of the join phase.
+    /// Updates an existing member from its JoinGroup request. The response is deferred until the end of the join phase.
     pub(super) fn await_join(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &JoinGroupRequest) {
         let Some(mut member) = self.members.remove(&request.member_id) else { return };
         self.count_protocols(&member.protocols, false);
@@ -203,7 +204,7 @@ impl Group {
         true
     }
 
-    /// The JoinGroup response for the current generation. Only the leader gets all members' subscriptions.
+    /// Builds the JoinGroup response for the current generation. Only the leader gets all members' subscriptions.
     pub(super) fn joined_reply(&self, member_id: &str, version: i16) -> JoinGroupResponse {
         let leads = self.is_leader(member_id) && self.state == GroupState::CompletingRebalance;
         JoinGroupResponse {
@@ -241,9 +242,9 @@ fn absent_name(version: i16) -> Option<Str> {
     if version >= 7 { None } else { Some(Str::default()) }
 }
 
-/// A member id as Kafka forms it: the client id or instance id, and a random UUID.
+/// Generates a member id in Kafka's format: `prefix` (the client id or instance id), a dash, and a random UUID.
 pub(crate) fn new_member_id(prefix: &str, random: u128) -> Str {
-    // The version and variant bits of a random UUID (RFC 9562).
+    // Set the version and variant bits that mark a random UUID (RFC 9562).
     let bits = (random & !(0xf000 << 64) & !(0xc000 << 48)) | (0x4000 << 64) | (0x8000 << 48);
     let hex = format!("{bits:032x}");
     let mut id = String::with_capacity(prefix.len() + 37);

@@ -12,7 +12,7 @@ use crate::runtime::Origin;
 const SEVERAL_MEMBERS_FROM: i16 = 3;
 
 impl Group {
-    /// Removes members, at their own request or an administrator's.
+    /// Handles LeaveGroup, which is sent by a member itself or by an administrator who removes members.
     pub(crate) fn leave(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &LeaveGroupRequest) {
         let before = self.members.len();
         if origin.version < SEVERAL_MEMBERS_FROM {
@@ -74,7 +74,8 @@ impl Group {
         }
     }
 
-    /// Starts a rebalance after members were removed, or completes the join phase if it was waiting only for them.
+    /// Called after members were removed. Starts a rebalance, or completes the current join phase if all remaining
+    /// members have joined.
     pub(super) fn rebalance_without_member(&mut self, ctx: &mut EventContext<'_>) {
         match self.state {
             GroupState::Empty => {}

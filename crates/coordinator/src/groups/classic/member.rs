@@ -15,14 +15,15 @@ pub(super) struct Member {
     pub client_host: Str,
     pub rebalance_timeout: Duration,
     pub session_timeout: Duration,
-    /// Assignors in the member's order of preference, each with its opaque subscription.
+    /// The protocols (assignors) that the member supports, in order of preference, each with its opaque subscription.
     pub protocols: Vec<(Str, Bytes)>,
     pub assignment: Bytes,
     pub awaiting_join: Option<AwaitingJoin>,
     pub awaiting_sync: Option<RequestId>,
-    /// Whether the member has joined the generation but not asked for its assignment yet.
+    /// Whether the member belongs to the current generation but has not sent its SyncGroup request yet.
     pub owes_sync: bool,
-    /// Whether the member's first join is incomplete. A new member's session can expire while it awaits the response.
+    /// Whether the member's first join is incomplete. Unlike other members, a new member can expire while it waits for
+    /// its JoinGroup response.
     pub is_new: bool,
     pub session_ends: MonotonicTime,
     /// When the session timer fires, which may be before `session_ends`. A heartbeat only advances `session_ends`, and
@@ -65,7 +66,7 @@ impl Member {
         self.rebalance_timeout = rebalance_timeout(request);
     }
 
-    /// Whether these are the member's protocols, in the same order and with the same subscriptions.
+    /// Whether `protocols` equals the member's current protocols, including their order and subscriptions.
     pub fn matches(&self, protocols: &[JoinGroupRequestProtocol]) -> bool {
         self.protocols.len() == protocols.len()
             && self.protocols.iter().zip(protocols).all(|(own, asked)| own.0 == asked.name && own.1 == asked.metadata)
@@ -77,8 +78,8 @@ impl Member {
         found.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
     }
 
-    /// Whether the member's session must not expire, because it cannot send heartbeats while it awaits a JoinGroup or
-    /// SyncGroup response. Always false for a new member, whose first join may time out.
+    /// Whether the member is waiting for a JoinGroup or SyncGroup response. Such a member cannot send heartbeats, so
+    /// its session must not expire. Always false for a new member, whose first join may time out.
     pub fn is_waiting(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
@@ -90,8 +91,9 @@ pub(super) fn owned_protocols(protocols: &[JoinGroupRequestProtocol]) -> Vec<(St
     protocols.iter().map(owned).collect()
 }
 
-/// The member's rebalance timeout, or its session timeout if the request has none (version 0, and some clients). With a
-/// timeout of 0, a member would be removed before it can fetch its assignment.
+/// Returns the request's rebalance timeout, or its session timeout if the rebalance timeout is not positive. Version 0
+/// and some clients send no rebalance timeout. With a timeout of 0, a member would be removed before it can fetch its
+/// assignment.
 pub(crate) fn rebalance_timeout(request: &JoinGroupRequest) -> Duration {
     millis(if request.rebalance_timeout_ms > 0 { request.rebalance_timeout_ms } else { request.session_timeout_ms })
 }

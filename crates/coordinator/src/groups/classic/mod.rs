@@ -1,6 +1,6 @@
-//! One classic group: its members and the current rebalance. All of it is only in memory, except for the record that
-//! `store` writes with each generation. Each request type has its own file, and `rebalance` runs the join phase that
-//! starts a new generation.
+//! A classic group: its members and the current rebalance. The state is kept only in memory, except for the group
+//! metadata record that `store` writes for each generation. Each request type has its own file, and `rebalance` runs
+//! the join phase that starts a new generation.
 
 mod check;
 mod convert;
@@ -33,7 +33,7 @@ pub(crate) use sync::rejected_sync;
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
 use crate::runtime::RequestId;
 
-/// The shortest time a renewed timer waits, so that a client's timeout of zero does not make a busy loop.
+/// The minimum delay of a rescheduled timer. It prevents a busy loop if a client has a timeout of zero.
 const MIN_WAIT: Duration = Duration::from_millis(1);
 
 /// Kafka's states of a classic group. There is no `Dead` variant, because a dead group is simply removed.
@@ -71,8 +71,8 @@ pub(crate) struct Group {
     members: BTreeMap<Str, Member>,
     /// Member ids by `group.instance.id` (KIP-345).
     static_members: HashMap<Str, Str>,
-    /// Member ids that were issued with MEMBER_ID_REQUIRED and that no member has joined with yet (KIP-394), with their
-    /// deadlines.
+    /// The deadline of each pending member id. An id is pending from when it is issued with MEMBER_ID_REQUIRED until
+    /// the client rejoins with it (KIP-394).
     pending: BTreeMap<Str, MonotonicTime>,
     /// How many members support each protocol.
     supporters: HashMap<Str, usize>,
@@ -134,8 +134,8 @@ impl Group {
         self.state == GroupState::Empty && self.members.is_empty() && self.pending.is_empty()
     }
 
-    /// Whether the group has no members or pending member ids and never had a generation, so that no record for it can
-    /// be in flight.
+    /// Whether the group has no members or pending member ids, and has never had a generation. No write of a metadata
+    /// record can be in flight for such a group.
     pub(crate) fn is_untouched(&self) -> bool {
         self.is_vacant() && self.generation == 0
     }
@@ -145,7 +145,7 @@ impl Group {
         self.state != GroupState::Empty
     }
 
-    /// Whether the group's members are Kafka's consumers, whose subscriptions can be read.
+    /// Whether the group's protocol type is `consumer`, which means that its subscriptions can be decoded.
     fn has_consumers(&self) -> bool {
         self.protocol_type.as_ref().is_some_and(|name| *name == *CONSUMER_PROTOCOL_TYPE)
     }

@@ -14,7 +14,7 @@ use crate::runtime::Deadlines;
 #[derive(Debug)]
 pub(super) struct JoinPhase {
     ends: MonotonicTime,
-    /// Set while a group that was empty waits for more members.
+    /// Set during the initial rebalance delay, in which a previously empty group waits for more members.
     initial: Option<InitialDelay>,
 }
 
@@ -26,9 +26,9 @@ struct InitialDelay {
     newest_join: MonotonicTime,
 }
 
-/// How long an empty group without an initial delay waits for pending members (KIP-394). Pending members rejoin
-/// immediately. If they missed this join phase, they would have to wait until all members have noticed another
-/// rebalance.
+/// How long the first join phase of an empty group waits for pending members if there is no initial rebalance delay. A
+/// pending member has received MEMBER_ID_REQUIRED (KIP-394) and rejoins immediately. If it missed this join phase, it
+/// would have to wait for a whole second rebalance.
 const PENDING_MEMBER_WAIT: Duration = Duration::from_secs(1);
 
 impl Group {
@@ -56,7 +56,7 @@ impl Group {
         self.complete_join_if_all_joined(ctx);
     }
 
-    /// How long members get to join: the longest timeout that any of them asks for.
+    /// Returns the group's rebalance timeout, which is the maximum of its members' rebalance timeouts.
     fn rebalance_timeout(&self) -> Duration {
         self.members.values().map(|member| member.rebalance_timeout).max().unwrap_or_default()
     }
@@ -106,7 +106,8 @@ impl Group {
         }
     }
 
-    /// Ends the join phase: removes dynamic members that did not join, and starts a generation with the others.
+    /// Ends the join phase: removes the dynamic members that did not rejoin, and starts a new generation with the
+    /// remaining members.
     fn complete_join(&mut self, ctx: &mut EventContext<'_>) {
         self.cancel_join_timer(ctx.deadlines);
         let late = self.members.values().filter(|m| m.awaiting_join.is_none() && m.instance_id.is_none());
@@ -115,7 +116,8 @@ impl Group {
             self.expel(ctx, &member_id, Missed::Join);
         }
         if !self.members.is_empty() && !self.elect_leader() {
-            // Only static members are left, and none has rejoined. Keep waiting until they do or their sessions expire.
+            // Only static members are left, and none has rejoined. Keep waiting until one rejoins or their sessions
+            // expire.
             let timeout = self.rebalance_timeout().max(MIN_WAIT);
             self.set_join_timer(ctx, timeout, None);
             return;
@@ -128,7 +130,8 @@ impl Group {
         }
     }
 
-    /// Keeps the leader if it has rejoined, or else elects a member that has. Returns false if no member has joined.
+    /// Keeps the current leader if it has rejoined, and otherwise elects a member that has rejoined. Returns false if
+    /// no member has rejoined.
     fn elect_leader(&mut self) -> bool {
         let joined = |id: &Str| self.members.get(id).is_some_and(|member| member.awaiting_join.is_some());
         if self.leader.as_ref().is_some_and(joined) {

@@ -61,7 +61,8 @@ impl Group {
         self.joined += 1;
     }
 
-    /// Stores the group with the new member id, and responds with the current generation.
+    /// Completes a static member's rejoin without a rebalance: stores the group with the new member id, and responds
+    /// with the current generation.
     fn hand_over(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
         if self.store_members(ctx).is_err() {
             // The group's record is too large with the new member id. Rebalance, since a new assignment may be smaller.
@@ -74,8 +75,8 @@ impl Group {
             reply.skip_assignment = self.is_leader(member_id);
             reply.members = if reply.skip_assignment { self.joined_members() } else { Vec::new() };
         } else {
-            // Send the old leader's id, because an older client that sees itself as the leader would compute a new
-            // assignment.
+            // These versions cannot tell the leader to skip the assignment. Send the leader's previous member id
+            // instead, so that a restarted leader does not recognize itself and compute a new assignment.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
         ctx.reply(origin.request, Reply::JoinGroup(reply));

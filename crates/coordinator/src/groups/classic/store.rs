@@ -10,11 +10,11 @@ use crate::Incident;
 use crate::groups::EventContext;
 use crate::groups::Record;
 
-/// The group's record is larger than the offsets topic accepts.
+/// The error for a group metadata record that is larger than `__consumer_offsets` accepts.
 #[derive(Debug)]
 pub(crate) struct RecordTooLarge;
 
-/// Bytes of a member's record besides its strings and byte arrays, rounded up.
+/// The estimated bytes that each member adds to the group's record, excluding its strings and byte arrays.
 const MEMBER_OVERHEAD: usize = 64;
 /// The estimated size of a group's record without its members and group id, assuming typical protocol and leader names.
 const GROUP_OVERHEAD: usize = 160;
@@ -27,7 +27,8 @@ impl Group {
         Ok(())
     }
 
-    /// Builds the group's metadata record. Fails and reports an incident if its estimated size exceeds the limit.
+    /// Builds the group's metadata record. If its estimated size exceeds `ctx.max_record_bytes`, reports
+    /// `Incident::GroupTooLarge` and fails.
     pub(crate) fn record(&self, ctx: &mut EventContext<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
         let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
@@ -86,7 +87,8 @@ impl Group {
         }
         group.subscribed_topics = group.read_subscriptions();
         if group.members.len() > ctx.config.max_size {
-            // The group exceeds a lowered `group.max.size`. Rebalance, so that only the first members to rejoin stay.
+            // `group.max.size` was lowered below the group's size. Rebalance, so that only the first members to rejoin
+            // stay.
             group.rebalance(ctx);
         }
         group

@@ -11,7 +11,8 @@ use crate::groups::{EventContext, Reply, Timer};
 use crate::runtime::Origin;
 
 impl Group {
-    /// Handles SyncGroup: responds with the member's assignment as soon as the leader has sent it.
+    /// Handles SyncGroup. The response carries the member's assignment, so it is deferred until the leader has sent the
+    /// assignments.
     pub(crate) fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
         match self.check_sync(origin.version, request) {
             Err(error) => ctx.reply(origin.request, Reply::SyncGroup(rejected_sync(error))),
@@ -51,7 +52,8 @@ impl Group {
         }
     }
 
-    /// Stores the generation with the leader's assignment and responds to all waiting members.
+    /// Applies the assignments in the leader's SyncGroup request, stores the group, and responds to all waiting
+    /// members.
     fn assign(&mut self, ctx: &mut EventContext<'_>, request: &SyncGroupRequest) {
         let given: HashMap<&Str, &Bytes> = request.assignments.iter().map(|a| (&a.member_id, &a.assignment)).collect();
         for member in self.members.values_mut() {
@@ -101,7 +103,7 @@ impl Group {
         }
     }
 
-    /// Removes members that joined and did not fetch their assignment within the rebalance timeout.
+    /// Removes the members that have not sent SyncGroup within the rebalance timeout, and rebalances if there were any.
     pub(crate) fn on_sync_timeout(&mut self, ctx: &mut EventContext<'_>) {
         self.sync_deadline = None;
         let absent = self.members.values().filter(|member| member.owes_sync);

@@ -19,7 +19,7 @@ pub struct ConsumerGroupConfig {
     pub assignment_interval: Bounded,
     /// `group.consumer.max.size`: the maximum number of members in one group.
     pub max_size: usize,
-    /// `group.consumer.assignors`. The first is used if no member asks for one.
+    /// `group.consumer.assignors`. The first assignor is the default if no member requests a specific assignor.
     pub assignors: Vec<Assignor>,
     /// `group.consumer.migration.policy`: whether a classic group with members may become a consumer group.
     pub allows_upgrade: bool,
@@ -52,7 +52,7 @@ impl ConsumerGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::CONSUMER_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The minimum time between two assignments of this group.
+    /// The minimum time between two computations of this group's target assignment.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS);
@@ -63,11 +63,11 @@ impl ConsumerGroupConfig {
 /// A server-side partition assignor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// The members' partition counts differ by at most one. Where possible, a member gets partitions with a replica in
-    /// its rack, and keeps its current partitions.
+    /// Balances partitions, so that the members' partition counts differ by at most one. Where possible, a member gets
+    /// partitions with a replica in its rack, and keeps its current partitions.
     Uniform,
-    /// Each member gets a range of each topic, so that partitions with the same index go to one
-    /// member.
+    /// Gives each member a contiguous range of each topic's partitions, so that partitions with the same index in
+    /// different topics go to the same member.
     Range,
 }
 
@@ -78,7 +78,7 @@ impl Assignor {
         Assignor::ALL.iter().find(|assignor| assignor.name() == name).copied()
     }
 
-    /// The name in settings and requests.
+    /// The assignor's name, as used in settings and requests.
     pub fn name(self) -> &'static str {
         match self {
             Assignor::Uniform => "uniform",

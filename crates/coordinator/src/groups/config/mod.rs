@@ -24,7 +24,8 @@ pub struct CoordinatorConfig {
     pub max_session_timeout_ms: i32,
     /// `group.max.size`: the maximum number of members in one group (KIP-389).
     pub max_size: usize,
-    /// `offset.metadata.max.bytes`: the longest text stored with an offset. Like Kafka, it counts UTF-16 code units.
+    /// `offset.metadata.max.bytes`: the maximum length of the metadata string in an offset commit. As in Kafka, the
+    /// length is measured in UTF-16 code units.
     pub offset_metadata_max_bytes: usize,
     /// `offsets.retention.minutes`, in milliseconds: how long unused offsets are kept (KIP-211).
     pub offsets_retention_ms: i64,
@@ -52,7 +53,7 @@ impl Default for CoordinatorConfig {
     }
 }
 
-/// A duration that a group may override, within bounds.
+/// A duration setting with a broker-wide default, and the bounds within which a group's config may override it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounded {
     pub default_ms: u64,
@@ -61,8 +62,8 @@ pub struct Bounded {
 }
 
 impl Bounded {
-    /// Replaces the default with the dynamic setting of this broker or the cluster, clamped to the
-    /// bounds.
+    /// Returns a copy whose default is the dynamic value of `setting` for this broker or the cluster, if there is one.
+    /// The value is clamped to the bounds.
     pub fn changed(self, image: &MetadataImage, broker: BrokerId, setting: Setting<i32>) -> Bounded {
         Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
     }

@@ -43,7 +43,7 @@ impl ShareGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::SHARE_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The minimum time between two assignments of this group.
+    /// The minimum time between two computations of this group's target assignment.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker = self.assignment_interval.changed(image, self.broker, node::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS);
         of_broker.of_group(image, group_id, group::SHARE_ASSIGNMENT_INTERVAL_MS)

@@ -31,7 +31,7 @@ pub struct StreamsGroupConfig {
     pub max_warmup_replicas: usize,
     /// `group.streams.acceptable.recovery.lag`.
     pub acceptable_recovery_lag: i64,
-    /// `group.streams.task.offset.interval.ms`, with the bound for per-group overrides.
+    /// `group.streams.task.offset.interval.ms`, with the lower bound for per-group overrides.
     pub task_offset_interval: Bounded,
     /// `group.streams.max.size`: the maximum number of members in one group.
     pub max_size: usize,
@@ -75,7 +75,7 @@ impl StreamsGroupConfig {
         self.heartbeat_interval.of_group(image, group_id, group::STREAMS_HEARTBEAT_INTERVAL_MS)
     }
 
-    /// The minimum time between two assignments of this group.
+    /// The minimum time between two computations of this group's target assignment.
     pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS);

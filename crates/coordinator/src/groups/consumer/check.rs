@@ -13,7 +13,8 @@ const MEMBER_IDS_FROM: i16 = 1;
 /// The first version of OffsetCommit that supports member epochs.
 const COMMITS_EPOCHS_FROM: i16 = 9;
 
-/// Validates the fields of a heartbeat. A regular expression is compiled only if the group has not resolved it yet.
+/// Validates the fields of a ConsumerGroupHeartbeat request. The subscribed regular expression is validated only if the
+/// group does not know it yet, which avoids compiling it repeatedly.
 pub(in crate::groups) fn check_heartbeat(
     config: &CoordinatorConfig,
     version: i16,
@@ -70,7 +71,8 @@ pub(in crate::groups) fn check_heartbeat(
     Ok(())
 }
 
-/// Checks a heartbeat's epoch against the member's `known` epoch. `kind` is the group type for the error message.
+/// Checks a heartbeat's `epoch` against the member epoch that the coordinator has (`known`). An older epoch is accepted
+/// if `lost_response` is set. `kind` is the group type for the error message.
 pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool) -> Result<(), Rejection> {
     if epoch == JOIN_GROUP_MEMBER_EPOCH || epoch == known || epoch < known && lost_response {
         return Ok(());
@@ -84,9 +86,9 @@ pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_response: bool
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted too, because the member may have missed
-    /// the response with the new epoch, unless the heartbeat lists partitions that are not assigned to the member.
-    /// After a missed response, librdkafka omits the list.
+    /// Checks the member epoch in a heartbeat. The previous epoch is accepted too, because the member may have missed
+    /// the response with the new epoch. In that case, `owned` must contain only partitions assigned to the member.
+    /// `owned` may also be absent, because librdkafka omits it after a missed response.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Rejection> {
         let known = self.epoch();
         let lost_response = self.current.as_ref().is_some_and(|current| {
@@ -108,7 +110,7 @@ pub(in crate::groups) struct Committer<'a> {
     pub epoch: i32,
     pub instance_id: Option<&'a Str>,
     pub is_transactional: bool,
-    /// The version of the request.
+    /// The API version of the commit request.
     pub version: i16,
 }
 
@@ -141,8 +143,8 @@ impl ConsumerGroup {
 }
 
 impl Member {
-    /// Checks a commit from an earlier epoch. The member must have owned the partition since that epoch, which
-    /// guarantees that no other member has committed an offset for the partition in between.
+    /// Checks a commit that carries an earlier member `epoch`. The member must have owned the partition continuously
+    /// since that epoch, which guarantees that no other member has committed an offset for the partition in between.
     pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> Result<(), ErrorCode> {
         let since = self.current.as_ref().and_then(|current| current.held_since(topic, partition));
         if since.is_some_and(|since| epoch >= since) { Ok(()) } else { Err(self.wrong_epoch()) }

@@ -1,4 +1,5 @@
-//! How partitions are divided among members. The members of a group choose an assignor by name.
+//! The server-side assignors, which divide partitions among a consumer group's members. Members choose an assignor by
+//! name.
 
 mod racks;
 mod range;
@@ -18,19 +19,19 @@ use crate::groups::consumer_protocol::Partitions;
 /// A partition, by its topic's id and its index.
 type PartitionId = (Uuid, i32);
 
-/// A member, as assignors see it.
+/// A group member, with the information that assignors need.
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
     pub instance_id: Option<&'a Str>,
     /// The member's `client.rack`, or empty.
     pub rack: &'a str,
-    /// Existing topics that the member subscribes to. Members with the same subscription may share the set.
+    /// The existing topics that the member subscribes to. Members with the same subscription may share one `Rc`.
     pub topics: Rc<BTreeSet<Uuid>>,
-    /// The member's part of the last target assignment.
+    /// The member's partitions in the previous target assignment.
     pub target: Option<&'a Partitions>,
-    /// The expected time until the member's next heartbeat, at which it learns of a new assignment. The uniform
-    /// assignor prefers to move partitions between members that learn of it soon.
+    /// The expected time until the member's next heartbeat, which is when it learns of a new assignment. The uniform
+    /// assignor prefers to move partitions between members for which this time is short.
     pub reached_in: Duration,
 }
 

@@ -1,6 +1,6 @@
-//! Rack awareness: assigns partitions to members in a rack that has one of their replicas (KIP-881), so that they can
-//! be read without traffic between racks. Partitions move only between members with the same subscription, and the
-//! assignment stays balanced.
+//! Rack awareness (KIP-881): assigns each partition to a member in the same rack as one of the partition's replicas,
+//! which avoids cross-rack traffic. Partitions move only between members with the same subscription, and the assignment
+//! stays balanced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,11 @@ use raftsman_types::Uuid;
 
 use super::{Candidate, PartitionId};
 
-/// The racks with a replica of each partition. Empty if no member names its rack.
+/// For each partition, the racks that hold one of its replicas. Empty if no member has set `client.rack`.
 pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
-/// A partition that could move from `member` to another member. Partitions that change owner anyway sort first.
+/// A partition that could move from `member` to another member. `is_kept` is true if `member` also had the partition in
+/// the previous assignment. Such offers sort last, so that partitions that change owner anyway are moved first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
@@ -47,7 +48,7 @@ struct Trade<'a> {
 }
 
 impl<'a> Trade<'a> {
-    /// All partitions of the peers, each with the racks of its replicas.
+    /// Returns all partitions assigned to the members in `peers`, each with the racks of its replicas.
     fn offers(&self) -> impl Iterator<Item = (Offer, &'a BTreeSet<&'a str>)> {
         let all = self.peers.iter().flat_map(|member| self.given[*member].iter().map(|place| (*member, *place)));
         all.filter_map(|(member, place)| {
@@ -57,7 +58,7 @@ impl<'a> Trade<'a> {
         })
     }
 
-    /// The partitions without a replica in their member's rack.
+    /// Returns the partitions that have no replica in their owner's rack.
     fn remote(&self) -> Vec<(Offer, &'a BTreeSet<&'a str>)> {
         let mut remote: Vec<_> =
             self.offers().filter(|(offer, racks)| !racks.contains(self.members[offer.member].rack)).collect();
@@ -70,8 +71,8 @@ impl<'a> Trade<'a> {
         self.given[to].insert(offer.place);
     }
 
-    /// Moves each partition without a replica in its owner's rack to a less loaded member in a replica's rack. Returns
-    /// whether any partition moved.
+    /// For each partition that has no replica in its owner's rack, looks for a member that has fewer partitions and is
+    /// in a replica's rack, and moves the partition there. Returns whether any partition moved.
     fn hand_over(&mut self) -> bool {
         // For each rack, the (partition count, member index) pairs of its members, least loaded first.
         let mut loads: BTreeMap<&str, BTreeSet<(usize, usize)>> = BTreeMap::new();
@@ -94,8 +95,8 @@ impl<'a> Trade<'a> {
         has_changed
     }
 
-    /// Swaps partitions between members if one partition becomes rack-local and the other loses no locality. Returns
-    /// whether any partition moved.
+    /// Swaps pairs of partitions between members. A swap must give one partition an owner in a rack with one of its
+    /// replicas, and must not take such an owner from the other partition. Returns whether any partition moved.
     fn swap(&mut self) -> bool {
         let mut open = Offers::new();
         for (offer, racks) in self.offers() {

@@ -14,7 +14,7 @@ fn shown(given: &[Partitions]) -> Vec<String> {
     given.iter().map(one).collect()
 }
 
-/// A member: its name, its topics, and its last target.
+/// A test member: its name, its subscribed topics, and its partitions in the previous target assignment.
 type Subscriber<'a> = (&'static str, &'a [Uuid], &'a [(Uuid, i32)]);
 
 fn assign(assignor: Assignor, members: &[Subscriber<'_>], counts: &[(Uuid, i32)]) -> Vec<String> {
@@ -41,10 +41,10 @@ fn assign(assignor: Assignor, members: &[Subscriber<'_>], counts: &[(Uuid, i32)]
 fn uniform_balances_and_moves_as_little_as_it_can() {
     let uniform = |members: &[Subscriber<'_>], counts| assign(Assignor::Uniform, members, counts);
     assert_eq!(uniform(&[("a", &[A], &[])], &[(A, 3)]), ["A0 A1 A2"]);
-    // A second member gets only the first member's surplus.
+    // A new member gets only as many partitions as are needed for balance.
     let first = [(A, 0), (A, 1), (A, 2)];
     assert_eq!(uniform(&[("a", &[A], &first), ("b", &[A], &[])], &[(A, 3)]), ["A0 A1", "A2"]);
-    // The member with the extra partition keeps it.
+    // With three partitions for two members, the member that already has two keeps both.
     assert_eq!(uniform(&[("a", &[A], &[(A, 0)]), ("b", &[A], &[(A, 1), (A, 2)])], &[(A, 3)]), ["A0", "A1 A2"]);
     // Topic A has more partitions now, and topic B was deleted.
     assert_eq!(uniform(&[("a", &[A, B], &[(A, 0), (B, 0)]), ("b", &[A, B], &[(A, 1)])], &[(A, 4)]), ["A0 A2", "A1 A3"]);
@@ -68,7 +68,8 @@ fn range_gives_equal_numbers_of_all_topics_to_one_member() {
 
 #[test]
 fn uniform_prefers_members_that_will_hear_of_it_first() {
-    // Each member subscribes to A, and is given as the seconds until its next heartbeat and its partitions.
+    // Each tuple in `members` holds the seconds until the member's next heartbeat, and its current partitions of topic
+    // A.
     let assign = |members: &[(u64, &[i32])], count: i32| {
         let ids: Vec<Str> = (0..members.len()).map(|index| Str::from(index.to_string())).collect();
         let targets: Vec<Partitions> =
@@ -94,8 +95,8 @@ fn uniform_prefers_members_that_will_hear_of_it_first() {
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (3, &[4, 5]), (0, &[])], 6), ["A0 A1", "A2", "A4 A5", "A3"]);
 }
 
-/// Assigns A to members, each with its rack and last target. `replicas` has a word for each
-/// partition, with a letter for each rack.
+/// Assigns topic A with the uniform assignor. `members` holds each member's rack and previous assignment. `replicas`
+/// has one word per partition, whose letters name the racks of that partition's replicas.
 fn assign_in_racks(members: &[(&str, Partitions)], replicas: &str) -> Vec<Partitions> {
     let (id, topics) = (Str::from("any"), Rc::new(BTreeSet::from([A])));
     let candidates = members.iter().map(|(rack, target)| Candidate {

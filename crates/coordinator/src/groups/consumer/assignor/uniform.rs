@@ -54,9 +54,9 @@ impl<'a> Distribution<'a> {
         Distribution { members, given, free }
     }
 
-    /// Assigns partitions when all members subscribe to the same topics. Each member gets an equal share, and any
-    /// remainder goes first to members that already have more than that share. Where there is a choice, partitions move
-    /// between the members whose next heartbeats come first.
+    /// Assigns partitions when all members subscribe to the same topics. Each member gets an equal share. If the
+    /// partitions do not divide evenly, members that already have more than the equal share are the first to get one
+    /// extra. Where there is a choice, partitions move between the members whose next heartbeats come first.
     fn assign_homogeneous(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());
