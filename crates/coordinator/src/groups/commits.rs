@@ -17,7 +17,7 @@ use raftsman_types::ErrorCode;
 
 use super::consumer::{Committer, consumer_group};
 use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, rejected_commit};
-use super::serve::{has_epochs, only_stores_offsets};
+use super::serve::{has_epochs, has_stored_records};
 use super::streams::streams_group;
 use super::{EventContext, Groups, Reply, State};
 use crate::runtime::{Origin, TransactionalProducer, may_write_tags};
@@ -38,7 +38,7 @@ impl Groups {
                 allowed
             }
             None if generation_id < 0 || has_epochs(ctx.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
+            None if has_stored_records(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
             None if origin.version >= GROUP_ID_NOT_FOUND_FROM => Err(ErrorCode::GroupIdNotFound),
             None => Err(ErrorCode::IllegalGeneration),
         };
@@ -68,7 +68,7 @@ impl Groups {
         let allowed = match self.classic.get(&request.group_id) {
             Some(group) => group.check_commit_in_transaction(generation_id, &request.member_id, instance_id),
             None if generation_id < 0 || has_epochs(ctx.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
+            None if has_stored_records(ctx.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
             None => Err(ErrorCode::IllegalGeneration),
         };
         let decided = allowed.and_then(|()| self.decide_checked_commit(ctx, request, i16::MAX, true));

@@ -190,7 +190,7 @@ impl Groups {
         let of_members = of_consumers.or(of_streams.map(StreamsGroup::input_topics));
         let allowed = match group {
             Some(group) => group.check_delete_offsets(),
-            None if only_stores_offsets(ctx.stored, &request.group_id) => Ok(()),
+            None if has_stored_records(ctx.stored, &request.group_id) => Ok(()),
             None => Err(ErrorCode::GroupIdNotFound),
         };
         let reply = match allowed {
@@ -214,7 +214,7 @@ impl Groups {
             None if has_epochs(ctx.state, group_id) || share_group(ctx.state, group_id).is_some() => {
                 describe_absent(group_id, origin.version, "is not a classic group")
             }
-            None if only_stores_offsets(ctx.stored, group_id) => describe_stored(group_id),
+            None if has_stored_records(ctx.stored, group_id) => describe_stored(group_id),
             None => describe_absent(group_id, origin.version, "not found"),
         };
         ctx.reply(origin.request, Reply::DescribeGroup(Box::new(described)));
@@ -227,7 +227,7 @@ impl Groups {
         };
         let described = match consumer_group(ctx.state, group_id) {
             Some(group) => group.describe(group_id, ctx.config, &self.image),
-            None if self.classic.contains_key(group_id) || only_stores_offsets(ctx.stored, group_id) => {
+            None if self.classic.contains_key(group_id) || has_stored_records(ctx.stored, group_id) => {
                 reject("is not a consumer group")
             }
             None => reject("not found"),
@@ -251,7 +251,7 @@ impl Groups {
         let stored = ctx.state.group(group_id);
         let group = self.classic.get_mut(group_id);
         let response = match group {
-            None if !only_stores_offsets(ctx.stored, group_id) => ErrorCode::GroupIdNotFound,
+            None if !has_stored_records(ctx.stored, group_id) => ErrorCode::GroupIdNotFound,
             Some(group) if group.is_in_use() => ErrorCode::NonEmptyGroup,
             None if consumer_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => {
                 ErrorCode::NonEmptyGroup
@@ -300,6 +300,6 @@ pub(super) fn has_epochs(state: &State, group_id: &str) -> bool {
 }
 
 /// Whether the group has stored records, or pending offsets in an open transaction.
-pub(super) fn only_stores_offsets(stored: &Stored, group_id: &Str) -> bool {
+pub(super) fn has_stored_records(stored: &Stored, group_id: &Str) -> bool {
     stored.state().group(group_id).is_some() || pending_offsets_of(stored, group_id).next().is_some()
 }

@@ -100,7 +100,7 @@ impl DirectoryMove {
     /// Compares the copy with the replica's log, and truncates the copy where the two diverge.
     fn compare(&mut self) -> Result<Duration, CopyError> {
         let comparison = self.replica.compare_with(self.copy.log_end())?;
-        if self.version.is_some_and(|earlier| comparison.version.was_compacted_since(earlier)) {
+        if self.version.is_some_and(|earlier| comparison.version.was_rewritten_since(earlier)) {
             self.copy.restart(comparison.log_start_offset, &comparison.producers)?;
         }
         self.version = Some(comparison.version);

@@ -390,7 +390,7 @@ impl ReplicaState {
 
 impl LogVersion {
     /// Whether segments were replaced since `earlier`, for example by compaction.
-    pub fn was_compacted_since(self, earlier: LogVersion) -> bool {
+    pub fn was_rewritten_since(self, earlier: LogVersion) -> bool {
         self.swaps != earlier.swaps
     }
 }

@@ -411,8 +411,8 @@ fn a_sealed_segment_is_read_from_its_file() {
     let mut rig = Rig::new(LogConfig { tail_cache_bytes: 1 << 20, ..small_segments() });
     rig.append_batches(30, 2);
     let newest: Offset = rig.file_names(".log").pop().expect("segments")[..20].parse().expect("an offset");
-    let maybe_throttle = [&[0; 12], &rig.content(FIRST)[..]].concat();
-    rig.replace(FIRST, &maybe_throttle);
+    let shifted = [&[0; 12], &rig.content(FIRST)[..]].concat();
+    rig.replace(FIRST, &shifted);
     let error = rig.log.read(0, 1 << 20, Offset::MAX, true).expect_err("damage");
     assert!(matches!(error, ReadError::Corrupt { position: 0, .. }), "{error}");
     assert_eq!(rig.log.read(newest, 1 << 20, Offset::MAX, true).expect("readable").next_offset, 60);
