@@ -16,8 +16,8 @@ pub struct ControllerConfig {
     pub voters: Vec<Voter>,
     /// Host and port of `controller.quorum.bootstrap.servers`, used if `voters` is empty.
     pub bootstrap_servers: Vec<(String, u16)>,
-    /// The controllers that form a dynamic quorum, from `kafka-storage format`. Empty if `voters` is
-    /// set, or if this node has joined a cluster before.
+    /// The initial voters of a dynamic quorum, from `kafka-storage format`. Empty if `voters` is set, or if this node
+    /// has joined a cluster before.
     pub initial_controllers: Vec<Voter>,
     /// The host at which other controllers reach this controller. If `voters` has an entry for this controller, that
     /// entry takes precedence.
@@ -60,8 +60,8 @@ impl ControllerConfig {
         }
     }
 
-    /// Whether the configuration implies that other controllers exist. A single bootstrap server does not, because it
-    /// may be this controller under another host name.
+    /// Whether the configuration implies that other controllers exist. A single bootstrap server is not enough
+    /// evidence, because it may be this controller under another host name.
     pub(crate) fn names_other_controllers(&self) -> bool {
         self.voters.iter().any(|voter| voter.node_id != self.node_id) || self.bootstrap_servers.len() > 1
     }
@@ -132,8 +132,7 @@ pub struct Voter {
 /// controllers grows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftTimings {
-    /// The interval of the leader's heartbeats. It is also the deadline of one AppendEntries
-    /// request.
+    /// The interval between the leader's heartbeats. It is also the timeout of one AppendEntries request.
     pub heartbeat_ms: u64,
     /// The lower bound of the randomized election timeout. An election starts without this timeout if a broken
     /// connection reveals the leader's failure.
@@ -144,8 +143,8 @@ pub struct RaftTimings {
     /// The number of bytes appended to the metadata log after which a snapshot is taken, even if
     /// `snapshot_after_entries` has not been reached.
     pub snapshot_after_bytes: u64,
-    /// How many log entries are retained below a snapshot, so that a slightly lagging controller can catch up without
-    /// downloading the snapshot.
+    /// How many log entries are kept even though a snapshot covers them, so that a slightly lagging controller can
+    /// catch up without downloading the snapshot.
     pub entries_kept: u64,
 }
 

@@ -161,8 +161,8 @@ impl Controller {
 }
 
 /// Opens the metadata directory. If the directory is corrupt and other controllers exist, it is moved aside and
-/// replaced by an empty directory. The controller then joins as a new member, as after a disk loss, because it must not
-/// vote under its old identity without the entries that it acknowledged.
+/// replaced by an empty directory. The controller then joins as a new member, as after a disk loss. It must not vote
+/// under its old identity, because it has lost entries that it acknowledged.
 fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedController, StartError> {
     let problem = match Controller::open(config) {
         Err(StartError::Corrupt(problem)) => problem,
@@ -424,8 +424,9 @@ impl ControllerHandle {
         self.health.borrow().cluster_id.clone()
     }
 
-    /// If this controller is the only voter, waits briefly until the stopped broker on the same node is fenced. After
-    /// this controller stops, nothing can fence that broker and move its leaderships to the remaining brokers.
+    /// If this controller is the only voter, waits briefly until the stopped broker on the same node is fenced. Once
+    /// this controller has stopped, no controller is left to fence that broker and elect new leaders for its
+    /// partitions.
     pub async fn wait_until_broker_is_fenced(&self) {
         let health = self.health();
         let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };

@@ -4,6 +4,7 @@ use raftsman_types::Counter;
 #[derive(Debug, Default)]
 pub struct CoordinatorMetrics {
     pub offset_commits: Counter,
-    /// The number of rebalances, counted as group epoch records plus metadata records of non-empty classic groups.
+    /// The number of rebalances. Each group epoch record counts as one, and so does each metadata record of a non-empty
+    /// classic group.
     pub rebalances: Counter,
 }

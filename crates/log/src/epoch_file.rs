@@ -36,8 +36,8 @@ impl EpochFile {
     pub(crate) fn read(&self, fs: &dyn FileSystem) -> Result<Option<EpochCache>, StorageError> {
         let Some(bytes) = read_small(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
-        // Require the final newline. The file is not always synced, so a power failure may truncate the last number to
-        // one that still parses.
+        // Require the final newline. The file is not always synced, so a power failure may cut digits off the last
+        // number, and the shortened number would still parse.
         let whole = bytes.ends_with(b"\n").then_some(&bytes).ok_or_else(|| malformed("its last line is incomplete"));
         let parsed = whole
             .and_then(|bytes| {
@@ -83,7 +83,8 @@ impl EpochFile {
         let mut versions = self.versions();
         if version > versions.written {
             // A power failure before the sync may leave an empty or torn file. Recovery then rebuilds the epochs from
-            // the batches, and loses only epochs without batches, which is harmless (see `Log::assign_epoch_start`).
+            // the batches. Only epochs that have no batches are lost, which is harmless (see
+            // `Log::assign_epoch_start`).
             let text = format_checkpoint(entries.iter());
             if !self.extend_in_place(fs, &text)? {
                 write_renamed(fs, &self.path, text.as_bytes(), false)?;

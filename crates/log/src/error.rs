@@ -157,7 +157,7 @@ pub enum LogError {
     StaleLeaderEpoch {
         latest: LeaderEpoch,
         got: LeaderEpoch,
-        /// The offset at which the epoch was to start.
+        /// The start offset of the rejected epoch.
         offset: Offset,
     },
 }

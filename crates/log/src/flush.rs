@@ -71,8 +71,8 @@ impl FlushTicket {
         self.files.iter().flat_map(|file| &file.writes).map(DueWrites::bytes).sum()
     }
 
-    /// Writes deferred appends and starts the write-back without waiting for it, so that several
-    /// tickets wait for the disk together. [`FlushTicket::sync`] reports any error.
+    /// Writes the deferred appends and starts the write-back without waiting for it, so that the disk waits of several
+    /// tickets overlap. [`FlushTicket::sync`] reports any error.
     pub fn begin(&self) {
         if self.write_out() {
             self.files.iter().for_each(|file| file.file.begin_write_back());
@@ -107,8 +107,8 @@ impl FlushTicket {
 
     /// Records that the whole volume was synced after [`FlushTicket::write_out`].
     pub(crate) fn on_volume_synced(&self) {
-        // If an earlier fsync of this log failed, fail this flush too. The successful volume sync rules out only failed
-        // write-backs, and the fsync may have failed for another reason.
+        // If an earlier fsync of this log failed, fail this flush too. A successful volume sync proves only that no
+        // write-back failed, and the fsync may have failed for another reason.
         let failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some(error) = failure {
             self.outcome.get_or_init(|| Err(error));

@@ -13,8 +13,8 @@ const MAX_SPARE_BYTES: usize = 8 << 20;
 pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
 
 pub(crate) struct BufferPool {
-    /// The unused buffers, most recently used last. The last fitting buffer is reused first, because it may still be in
-    /// a CPU cache.
+    /// The unused buffers, most recently used last. Of the buffers that fit, the most recent is reused first, because
+    /// it may still be in a CPU cache.
     spare: Mutex<Vec<Vec<u8>>>,
 }
 

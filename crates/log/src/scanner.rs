@@ -115,8 +115,8 @@ impl<'a> BatchScanner<'a> {
         let start = self.position - self.block_start;
         if start + length as u64 > self.block.len() as u64 {
             let wanted = (length.max(self.block_bytes) as u64).min(self.end - self.position);
-            // Reuse the last block's memory unless a part of it is still referenced, so that only
-            // new bytes are zeroed.
+            // Reuse the previous block's buffer unless a part of it is still referenced. `resize` then has to zero only
+            // the bytes that it adds.
             let mut block = std::mem::take(&mut self.block).try_into_mut().unwrap_or_default();
             block.resize(wanted as usize, 0);
             let read = read_full_at(self.file, &mut block, self.position).context("read", self.path)?;
@@ -131,8 +131,8 @@ impl<'a> BatchScanner<'a> {
 
 #[derive(Debug)]
 pub(crate) struct WalkEnd {
-    /// The file position where the valid batches end. It can precede batches that were already visited, if a
-    /// later batch shows that they are invalid.
+    /// The file position where the valid batches end. Batches that were already visited can lie beyond this position,
+    /// if a later batch showed that they are invalid.
     pub(crate) position: u64,
     /// The error found at `position`, if any.
     pub(crate) problem: Option<BatchError>,
@@ -288,8 +288,8 @@ fn inconsistent_batch(base_offset: Offset, what: &'static str) -> BatchError {
     BatchError::Inconsistent { base_offset, what }
 }
 
-/// Visits the batches from the scanner's position on, up to the end, the first invalid batch, or
-/// the batch for which `visit` returns `Break`.
+/// Visits the batches, starting at the scanner's position. Stops at the end of the scan, at the first invalid batch, or
+/// when `visit` returns `Break`.
 pub(crate) fn walk(
     scanner: &mut BatchScanner<'_>,
     known: KnownBounds<'_>,

@@ -7,7 +7,7 @@ use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem};
 
 thread_local! {
-    /// An empty `MissingBytes` that is reused, so that a read from the page cache does not allocate one.
+    /// A reusable, empty slot for recording a page cache miss. Reusing the slot saves an allocation per read.
     static SPARE_MISSING: Cell<Option<Arc<MissingBytes>>> = const { Cell::new(None) };
 }
 
@@ -33,7 +33,7 @@ impl LogStorage {
     ) -> Result<Result<T, ColdRead>, E> {
         let missing = SPARE_MISSING.take().unwrap_or_default();
         let outcome = read(&LogStorage { missing: Some(Arc::clone(&missing)), ..self.clone() });
-        // A reader that outlives the call could still record a miss, so `missing` is reused only if it is unshared.
+        // Reuse `missing` only if no reader still holds it. Such a reader could record a page cache miss later.
         let is_unshared = Arc::strong_count(&missing) == 1;
         if let Some(cold) = missing.get() {
             return Ok(Err(cold.clone()));

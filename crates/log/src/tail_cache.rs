@@ -11,7 +11,8 @@ const NEWEST_TRIED: usize = 8;
 /// The memory that an append takes besides its bytes: its entry, its reference count, and the
 /// allocator's headers.
 const OVERHEAD_BYTES: usize = 112;
-/// The maximum size of a slab: a buffer that consecutive small appends share, to save two allocations each.
+/// The maximum size of a slab. A slab is a buffer shared by consecutive small appends, which saves two allocations per
+/// append.
 const MAX_SLAB_BYTES: usize = 32 << 10;
 /// A new slab's size is at most the cached bytes divided by this number, so that a log with little traffic reserves no
 /// memory.

@@ -82,7 +82,7 @@ impl Authorizer {
         standard.reject(caller, operation, resource.resource_type(), Some(resource.name()), cause)
     }
 
-    /// Like [`Authorizer::is_authorized`], but reports nothing. Used for resources that the caller has not
+    /// Like [`Authorizer::is_authorized`], but does not report a denial. Used for resources that the caller has not
     /// asked for by name, such as the items of a list.
     pub fn permits(
         &self,

@@ -46,8 +46,8 @@ impl LogSummary {
     /// Whether this log has committed records that `other` lacks.
     ///
     /// This log's high watermark must be above the end of `other`. This log must also have the greater
-    /// [`position`](Self::position), because otherwise an unclean election has discarded its extra records. A log whose
-    /// records are all deleted has no epochs, so only its high watermark is compared.
+    /// [`position`](Self::position), because a lower position means that an unclean election has discarded its extra
+    /// records. A log whose records are all deleted has no epochs, so only its high watermark is compared.
     pub fn proves_incomplete(&self, other: &LogSummary) -> bool {
         self.high_watermark > other.end && (self.epochs.is_empty() || self.position() > other.position())
     }

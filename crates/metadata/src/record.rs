@@ -18,8 +18,8 @@ pub enum MetadataRecord {
     /// it was proposed. The resulting `MetadataImage::version` becomes the controller epoch.
     Activate {
         controller: BrokerId,
-        /// The controller epoch. It is set only in snapshots; in the log, the epoch is the version
-        /// that this record's entry creates.
+        /// The controller epoch, which is set only in snapshots. In the log, the epoch is the metadata version that
+        /// results from applying this record's entry.
         epoch: Option<u64>,
         /// See [`Activation::time`](crate::Activation::time).
         time: Option<WallTime>,
@@ -71,8 +71,8 @@ pub enum MetadataRecord {
         /// The record has no effect if the broker has registered with another epoch since.
         broker_epoch: BrokerEpoch,
     },
-    /// Stores the generation counters of a broker's log directories, so that the controller can detect a directory that
-    /// is later restored from an older copy.
+    /// Stores the generation counters of a broker's log directories. With them, the controller can later detect that a
+    /// directory was restored from an older copy.
     SetGenerations {
         broker: BrokerId,
         generations: Arc<Generations>,

@@ -11,7 +11,8 @@ use std::sync::Arc;
 /// The maximum skew between a node's clock and the clocks of most other nodes. Beyond it, the node stops deleting data.
 pub const MAX_CLOCK_SKEW_MS: u64 = 300_000;
 
-/// The number of entries above which a merge evicts confirmed suspensions. Unconfirmed ones are never evicted.
+/// Above this many entries, a merge evicts suspensions that an operator has lifted. Suspensions that are still in
+/// effect are never evicted.
 const MAX_ENTRIES: usize = 4096;
 
 /// The kind of a [`Suspension`].
@@ -41,8 +42,8 @@ impl Suspensions {
         self.0.entry(id).or_insert_with(|| Some(Suspension { cause, message: message.into() }));
     }
 
-    /// Confirms all known suspensions. Also confirms `further_ids` in advance, so that a suspension raised later with
-    /// one of those IDs has no effect.
+    /// Lifts all known suspensions by marking them as confirmed. Also confirms `further_ids` in advance, so that a
+    /// suspension raised later with one of those IDs has no effect.
     pub fn confirm_all(&mut self, further_ids: impl IntoIterator<Item = u64>) {
         self.0.values_mut().for_each(|suspension| *suspension = None);
         self.0.extend(further_ids.into_iter().map(|id| (id, None)));

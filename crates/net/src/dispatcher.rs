@@ -12,7 +12,7 @@ use crate::{CloseReason, Reservation, ResponseBudget};
 
 /// Length of the shortest request header.
 pub(crate) const MIN_HEADER_BYTES: usize = 8;
-/// The size of the [`ResponseBudget`] for a [`Dispatcher`] that does not provide its own, because it serves no fetches.
+/// The default size of the [`ResponseBudget`]. Only a [`Dispatcher`] that serves no fetches uses the default.
 const DEFAULT_RESPONSE_BYTES: usize = 64 << 20;
 
 /// The other end of an accepted connection.
@@ -129,7 +129,7 @@ pub trait ConnectionDispatcher: Send {
     }
 
     /// Whether the next request may be read before earlier requests are complete. Return false if an earlier request is
-    /// likely to be throttled. A request that is read ahead would then either escape the throttle or wait in memory.
+    /// likely to be throttled, because the next request would then either bypass the throttle or wait in memory.
     fn may_read_ahead(&self) -> bool {
         true
     }

@@ -19,7 +19,7 @@ pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The HTTP/2 keep-alive timeout, set so high that it is effectively off. [`Liveness`] detects dead peers instead.
 pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How often a node that is only receiving sends a [`RECEIPT`] to show that it is alive. The interval is longer than
-/// the default broker heartbeat interval. Heartbeats therefore cause no receipts, since their responses suffice.
+/// the default broker heartbeat interval, so a connection that regularly sends heartbeat responses needs no receipts.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(300);
 /// The frame that shows a sending peer that this process is alive. It is empty and has an unassigned type, which every
 /// HTTP/2 implementation ignores (RFC 9113, section 5.5).

@@ -16,7 +16,7 @@ pub struct NetworkMetrics {
     listeners: Mutex<BTreeMap<Arc<str>, Arc<ListenerMetrics>>>,
 }
 
-/// The connections of one listener since the node started.
+/// The connection metrics of one listener, counted since the node started.
 #[derive(Debug, Default)]
 pub struct ListenerMetrics {
     pub opened: Counter,

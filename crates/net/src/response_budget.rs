@@ -94,8 +94,8 @@ impl ResponseBudget {
         ((self.limit / 2).saturating_sub(others) / 4).max(free / 256).max(MIN_SHARE_BYTES)
     }
 
-    /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). A batch of any size
-    /// must be sent eventually (KIP-74). This check therefore caps `bytes` at a quarter of the budget.
+    /// Whether a response's first batch may be sent although it exceeds [`share`](Self::share). The batch is counted as
+    /// at most a quarter of the budget, because a batch of any size must be sent eventually (KIP-74).
     fn fits_first_batch(&self, others: usize, bytes: usize) -> bool {
         self.fits_beyond_share(others, bytes.min(self.limit / 4))
     }

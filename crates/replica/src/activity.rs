@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::{Mutex, MutexGuard};
 
-/// The replicas to visit at the next checkpoint interval.
+/// The replicas that were used since the last checkpoint. The next checkpoint visits only these.
 pub(crate) type Activity<R> = Arc<Mutex<Vec<Weak<R>>>>;
 
 /// A mutex that records its replica as active whenever it is locked, so that the next checkpoint cannot miss a change
@@ -29,7 +29,8 @@ impl<T, R> WatchedMutex<T, R> {
         }
     }
 
-    /// Call this after taking the replica from the [`Activity`], and before visiting it.
+    /// Clears the active flag, so that the next use adds the replica to the [`Activity`] list again. Call this after
+    /// taking the replica from the list, and before checkpointing it.
     pub fn mark_idle(&self) {
         self.is_active.store(false, Ordering::SeqCst);
     }

@@ -74,8 +74,7 @@ pub struct ReplicaConfig {
     pub mover_threads: Option<usize>,
     /// Bytes of recent batches kept in memory for reads at the end of the log, over all partitions.
     pub tail_cache_bytes: usize,
-    /// Bytes of batches that may stay in memory until they are written to segments, over all
-    /// partitions.
+    /// The total size, over all partitions, of batches that may wait in memory to be written to their segments.
     pub deferred_bytes: usize,
     /// The maximum size of each log directory's journal (`log.journal.bytes`, not a Kafka setting). 0 disables the
     /// journal.

@@ -14,8 +14,8 @@ use tokio::sync::Notify;
 
 const MIN_RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const MAX_RETRY_BACKOFF: Duration = Duration::from_secs(10);
-/// The maximum backoff between attempts at a repair that needs an operator's action. The backoff is long, because each
-/// attempt makes the other replicas read their corrupt segments again.
+/// The maximum retry backoff for a repair that needs an operator's action. The backoff is long, because each attempt
+/// makes the other replicas read their corrupt segments again.
 const RETRY_UNRECOVERABLE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The maximum number of offset ranges that `list_ranges` prints.
@@ -138,8 +138,8 @@ impl Findings {
         })
     }
 
-    /// Schedules the next repair attempt. Returns a description of the corruption if `obstacle` differs from the
-    /// previous attempt's obstacle.
+    /// Schedules the next repair attempt. `obstacle` is why this attempt failed. If that reason is new, returns a
+    /// description of the corruption.
     pub fn postpone(&self, key: SegmentKey, obstacle: Obstacle, now: MonotonicTime) -> Option<Corruption> {
         let mut open = self.open.lock();
         let finding = open.get_mut(&key)?;

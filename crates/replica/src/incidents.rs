@@ -15,7 +15,7 @@ const QUIET: Duration = Duration::from_millis(500);
 /// An incident that keeps recurring is logged at this interval.
 const MAX_DELAY: Duration = Duration::from_secs(5);
 const MAX_EXAMPLES: usize = 3;
-/// The least time between two lines about a lost connection to one broker.
+/// The minimum time between two log lines about a lost connection to the same broker.
 const LOST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Something that happened to a partition.

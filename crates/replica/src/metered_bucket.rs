@@ -11,7 +11,7 @@ use raftsman_types::Counter;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// After this many failures in a row object storage counts as down.
+/// The number of consecutive failed requests after which object storage is considered down.
 const MAX_FAILURES: u32 = 5;
 /// The interval at which a throttled transfer checks whether the quota has changed.
 const QUOTA_CHECK: Duration = Duration::from_millis(100);
@@ -33,8 +33,8 @@ pub(crate) struct MeteredBucket {
     requests: Arc<Semaphore>,
     failures_in_a_row: AtomicU32,
     bytes_per_second: AtomicI64,
-    /// The rate limiter's state: the transferred bytes that the quota has not covered yet, and when that number was
-    /// updated. The next transfer waits until the number reaches zero.
+    /// The rate limiter's debt: the bytes transferred ahead of the quota, and when that number was updated. The next
+    /// transfer waits until the debt is zero.
     owed: Mutex<Option<(f64, Instant)>>,
     pub traffic: BucketTraffic,
 }

@@ -30,8 +30,8 @@ pub struct ReplicaMetrics {
     pub replicated_out: Counter,
     /// Rounds of copying to object storage that ended with an error.
     pub failed_copies: Counter,
-    /// The traffic counters of each topic, by name. An entry remains until the topic is deleted, even if its last
-    /// replica leaves this broker, because a counter must not decrease.
+    /// The traffic counters of each topic, by name. A counter must not decrease, so an entry remains until the topic is
+    /// deleted, even if the topic's last replica leaves this broker.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 
@@ -69,7 +69,7 @@ pub struct RemoteMeasures {
 #[derive(Debug, Clone, Copy)]
 pub struct BucketMeasures<'a> {
     pub copying: &'a BucketTraffic,
-    /// The traffic of reads for consumers.
+    /// The traffic of reading from object storage to serve consumers.
     pub reading: &'a BucketTraffic,
     pub cache_bytes: usize,
 }

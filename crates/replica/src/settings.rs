@@ -21,7 +21,7 @@ use crate::{AppendError, FetchSettings, ReplicaConfig};
 pub(crate) struct TopicSettings {
     pub log: LogConfig,
     pub fetch_settings: FetchSettings,
-    /// The topic's tiering policy. The copier fills in the broker-level fields.
+    /// The topic's tiering policy. The broker-level fields are filled in by the copier, the task that uploads records.
     pub tiering: Policy,
     /// Whether clients may delete the topic's records. False if `cleanup.policy` is only `compact`.
     pub deletes_records: bool,

@@ -127,7 +127,8 @@ impl DeletionWait {
         self.tiered_start.is_some()
     }
 
-    /// Starts to wait for the followers to delete the records, if `moving` has completed.
+    /// Polls `moving`. Once the metadata has the new start offset, starts to wait for the followers to delete the
+    /// records.
     fn wait_for_replicas(&mut self) -> Result<(), DeleteRecordsError> {
         let Some(moving) = &mut self.moving else { return Ok(()) };
         let Poll::Ready(moved) = moving.as_mut().poll(&mut Context::from_waker(Waker::noop())) else { return Ok(()) };
@@ -179,8 +180,8 @@ impl SteppedReplicas {
         self.manager.core().on_controller_response(sent, response)
     }
 
-    /// Whether this broker has resumed from a pause and does not know yet whether its leaders were
-    /// replaced. Requests wait during that time: see [`ReplicaManager::listening`].
+    /// Whether this broker's process has just resumed from a pause, and does not know yet whether it still leads its
+    /// partitions. Requests wait during that time: see [`ReplicaManager::listening`].
     pub fn is_listening(&self) -> bool {
         self.manager.is_listening()
     }
@@ -299,8 +300,7 @@ impl SteppedReplicas {
         None
     }
 
-    /// Takes the next step of a replica that moves to another log directory. Returns false if none
-    /// is due.
+    /// Takes the next step in moving a replica to another log directory. Returns false if no step is due.
     pub fn step_move(&self) -> bool {
         let inner = &self.manager.inner;
         let due = inner.moves.take_due(inner.core.now());
@@ -312,7 +312,7 @@ impl SteppedReplicas {
         self.manager.core().isr_queue.take().map(IsrRequest)
     }
 
-    /// Returns a future for each copier and each object storage download that is due. The futures need no runtime, and
+    /// Returns a future for each object storage upload task and download that is due. The futures need no runtime, and
     /// wait only for object storage, for each other and for metadata.
     pub fn bucket_work(&self) -> Vec<BoxFuture<'static, ()>> {
         let core = self.manager.core();
@@ -376,7 +376,7 @@ impl Flush {
     }
 }
 
-/// A request of this broker's leaders to change in-sync replicas.
+/// A request to the controller to change the ISRs of partitions that this broker leads.
 pub struct IsrRequest(IsrBatch);
 
 impl IsrRequest {
@@ -384,13 +384,13 @@ impl IsrRequest {
         self.0.changes()
     }
 
-    /// Reports the controller's response to the leaders.
+    /// Passes the controller's response to the partitions that proposed the changes.
     pub fn on_response(self, response: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         self.0.on_response(response);
     }
 }
 
-/// A request of this broker's leaders to change their remote logs.
+/// A request to the controller to change the remote log metadata of partitions that this broker leads.
 pub struct RemoteLogCommit(CommitBatch, Arc<Remote>);
 
 impl RemoteLogCommit {
@@ -430,7 +430,7 @@ impl FollowerStream {
         self.connection.retry_at()
     }
 
-    /// Resubscribes the rejected followers whose backoff has expired.
+    /// Resubscribes the partitions whose subscriptions were rejected, if their backoff has expired.
     pub fn retry(&mut self) {
         self.connection.retry();
     }

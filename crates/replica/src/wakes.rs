@@ -8,7 +8,8 @@ use std::cell::RefCell;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// The maximum number of deferred wake-ups. Further wake-ups run immediately, since enough work has accumulated.
+/// The maximum number of deferred wake-ups. Further wake-ups run immediately, because by then the woken threads have
+/// enough work to do.
 const MAX_HELD: usize = 1024;
 
 /// How many of the latest wake-ups are searched for a duplicate.

@@ -12,11 +12,11 @@ const COUNTED_FOR: Duration = Duration::from_millis(100);
 /// The window stops limiting catch-up traffic once this many bytes were sent with no append to any of the follower's
 /// partitions. Without appends, catch-up traffic cannot delay any produce request.
 const QUIET_FROM_BYTES: usize = 64 << 20;
-/// The cap on `earned_bytes`, the catch-up bytes that may be sent although the window is full. Each append to a
-/// partition in which the follower lags increases `earned_bytes` by the size of the append.
+/// The cap on `earned_bytes`: extra catch-up bytes that may be sent even when the window is full. If the follower lags
+/// in a partition, each append to that partition adds its size to `earned_bytes`.
 const MAX_EARNED_BYTES: usize = 8 << 20;
-/// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns to be checked again. The number is limited
-/// because these checks delay newly produced records.
+/// How many waiting subscriptions [`CatchUpWindow::tick`] normally returns. The caller checks whether producers now
+/// wait for them. The number is limited because these checks delay newly produced records.
 const CHECKED_PER_TICK: usize = 256;
 
 /// Limits the unacknowledged catch-up records in flight to one follower.

@@ -140,13 +140,14 @@ impl ControllerContact {
         self.pauses.last_look() + self.session_timeout / 4
     }
 
-    /// Whether this process has just resumed from a pause, and is waiting to learn whether its leaders were replaced.
+    /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
+    /// partitions.
     pub fn is_listening(&self, now: MonotonicTime) -> bool {
         now < self.listens_until && !self.is_deposed && !self.is_live(now)
     }
 
-    /// Makes [`is_listening`](Self::is_listening) return false. Call it once this broker knows whether its leaders were
-    /// replaced during the process pause.
+    /// Ends the wait after a process pause, so that [`is_listening`](Self::is_listening) returns false. Call it once
+    /// this broker knows whether it still leads its partitions.
     pub fn stop_listening(&mut self) {
         self.listens_until = MonotonicTime::default();
     }

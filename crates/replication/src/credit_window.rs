@@ -29,7 +29,7 @@ struct Round {
     began: MonotonicTime,
     /// The size of the window before the round began.
     size: usize,
-    /// The bytes received, including the frame whose credit began the round.
+    /// The bytes received in this round. They include the frame for which credit was returned at the round's start.
     bytes: usize,
 }
 

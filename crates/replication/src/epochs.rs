@@ -36,8 +36,8 @@ pub struct LeaderLog {
 pub enum LogComparison {
     /// The follower's log is a prefix of the leader's.
     Agree,
-    /// The logs diverge. The follower has to truncate to `end`, or to its own end of `epoch` if that is lower, and then
-    /// subscribe again.
+    /// The logs diverge. The follower has to truncate its log and then subscribe again. It truncates to `end`, or to
+    /// the end offset of `epoch` in its own log if that is lower.
     Diverging {
         /// The last epoch that both logs may have.
         epoch: LeaderEpoch,
@@ -56,7 +56,7 @@ pub fn compare(follower: LogEnd, leader: LeaderLog) -> LogComparison {
         return LogComparison::OutOfRange;
     }
     if follower.last_epoch == LeaderEpoch::NONE {
-        // A log without epochs has no records. It is new, or was emptied at its end offset.
+        // A log without epochs has no records. It is new, or was emptied and now starts at its end offset.
         return if follower.end <= leader.end { LogComparison::Agree } else { LogComparison::OutOfRange };
     }
     match leader.epoch_end {

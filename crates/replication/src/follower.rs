@@ -81,7 +81,7 @@ pub enum FollowerEvent {
     /// The caller has completed a [`FollowerEffect::Truncate`] or [`FollowerEffect::Restart`].
     Truncated {
         log: LogPosition,
-        /// The last epoch in the log.
+        /// The latest leader epoch in the log, even if that epoch has no records.
         last_epoch: LeaderEpoch,
         /// The epoch of the log's last record.
         last_record_epoch: LeaderEpoch,
@@ -391,9 +391,9 @@ impl Follower {
         }
     }
 
-    /// Advances the log start offset to the leader's, but not beyond this replica's high watermark. If this
-    /// log ends below the leader's log start offset, the leader rejects the subscription and the log is
-    /// restarted.
+    /// Advances the log start offset to the leader's, but not beyond this replica's high watermark. A log that ends
+    /// below the leader's log start offset is handled in `begin_at`: the leader rejects the subscription, and the log
+    /// is deleted and restarted at that offset.
     fn follow_log_start(&mut self, effects: &mut Vec<FollowerEffect>) {
         let to = self.leaders_log_start.min(self.high_watermark);
         if to > self.log.start {

@@ -30,9 +30,9 @@ fn max_wait(rejection: ErrorCode) -> Option<Duration> {
 /// another broker has just stopped, and this broker takes over hundreds of partitions.
 const TOPICS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Waits up to `TOPICS_TIMEOUT` until request handlers see the metadata that this broker has received, if that metadata
-/// creates, deletes or adds partitions to one of `topics`. Without this wait, a client might not find a topic that it
-/// has just created through another broker.
+/// If this broker has received metadata that creates, deletes or expands one of `topics`, waits up to `TOPICS_TIMEOUT`
+/// for request handlers to see that metadata. Without this wait, a client might not find a topic that it has just
+/// created through another broker.
 pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option<Str>, TopicId)]) {
     let seen = ctx.state.metadata().load();
     let received = ctx.state.metadata().received();
@@ -45,8 +45,8 @@ pub(crate) async fn await_new_topics(ctx: &Context<impl Node>, topics: &[(Option
     }
 }
 
-/// If any of `outcomes` may result from a metadata change, waits until the metadata that the replicas have applied is
-/// visible to request handlers.
+/// Delays an error response until request handlers see the metadata that the replicas have applied. Does nothing unless
+/// one of `outcomes` is an error that a metadata change can cause.
 pub(crate) async fn await_metadata(ctx: &Context, outcomes: impl Iterator<Item = ErrorCode>) {
     let Some(max_wait) = outcomes.filter_map(max_wait).max() else { return };
     let version = ctx.state.replicas.metadata_version();

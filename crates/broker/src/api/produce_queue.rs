@@ -16,7 +16,7 @@ pub struct ProduceHistory {
     pub rejected_batches: Mutex<RejectedBatches>,
     /// The queue of requests that are waiting to append their batches.
     pub queue: ProduceQueue,
-    /// The transactional id and producer id that a coordinator last confirmed as belonging together.
+    /// The most recent pair of transactional id and producer id that a transaction coordinator has verified.
     pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
     pub known_schemas: Mutex<KnownSchemas>,
     /// When a request last gave up waiting for the schema registry, and the error message that it returned.

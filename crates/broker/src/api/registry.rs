@@ -258,8 +258,8 @@ impl<S> Api<S> {
 
 type Handled = Result<HandlerResponse<Box<dyn AnyMessage>>, CloseReason>;
 
-/// Decodes a request body. As in Kafka, trailing bytes are ignored. They are dropped, so that the request holds the
-/// only references to its frame.
+/// Decodes a request body. As in Kafka, trailing bytes are ignored. `body` is consumed, so that only the decoded
+/// request still references the frame's buffer.
 pub(super) fn decode<R: Request>(mut body: Reader, version: i16) -> Result<R, CloseReason> {
     contain("decoding a request", || R::decode(&mut body, version))?
         .map_err(|e| CloseReason::because(format!("a malformed {} request of version {version}: {e}", R::KEY)))
@@ -347,8 +347,8 @@ struct ClientConnection {
     produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
     quotas: ConnectionQuotas,
-    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, the connection is
-    /// likely to be throttled, and does not read further requests while earlier requests are running.
+    /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
+    /// likely, so the broker reads no further request from this connection while earlier requests are running.
     is_near_quota: bool,
 }
 

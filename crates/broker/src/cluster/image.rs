@@ -79,8 +79,8 @@ impl MetadataCache {
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
         let mut other = image;
-        // The quota generation is updated under the image's lock, so that a reader of the new generation loads the new
-        // image. The old image is dropped after the lock is released.
+        // Update the quota generation under the image's lock, so that whoever sees the new generation also loads the
+        // new image. Drop the old image only after the lock is released.
         self.image.send_modify(|shown| {
             std::mem::swap(shown, &mut other);
             self.quota_generation.store(quota_generation(shown), Ordering::Release);

@@ -56,9 +56,8 @@ pub(crate) trait SessionObserver: Send + Sync {
     fn resend_log_reports(&self);
 }
 
-/// The number of session timeouts for which registration is retried after DUPLICATE_BROKER_REGISTRATION, before the
-/// broker fails. A crashed process's session would have expired by then, so another running broker must have the same
-/// `node.id`.
+/// After DUPLICATE_BROKER_REGISTRATION, the broker retries for this many session timeouts and then fails. A crashed
+/// process's session would have expired by then, so another running broker must have the same `node.id`.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
 /// Measures how long registration has been failing with DUPLICATE_BROKER_REGISTRATION. Holds the times of the first and
@@ -179,8 +178,8 @@ impl Session {
                 }
                 StreamEnd::ReplicasMissing => {
                     self.broker_status.set_unfenced(false);
-                    // Back off to avoid a busy loop. An older controller responds to the next RegisterBroker with the
-                    // existing registration, so the replicas may still count as missing.
+                    // Back off to avoid a busy loop. A controller of an older release responds to the next
+                    // RegisterBroker with the existing registration, so the replicas may still count as missing.
                     tokio::time::sleep(RETRY).await;
                     return;
                 }

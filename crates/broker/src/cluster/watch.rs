@@ -71,8 +71,8 @@ impl MetadataWatch {
         (watch, images)
     }
 
-    /// Follows the metadata until a fatal error occurs, such as a record that this release does not understand and must
-    /// not ignore. Returns the error message with which the broker has to stop.
+    /// Applies metadata updates until a fatal error occurs, such as a record that this release does not understand and
+    /// must not ignore. Returns the error message. The broker must then stop.
     pub(crate) async fn follow(mut self) -> String {
         let mut search = self.controllers.search();
         loop {

@@ -130,8 +130,8 @@ pub struct BrokerConfig {
     /// Every key of `server.properties` as it was given, for DescribeConfigs and for keys that other modules read
     /// themselves.
     pub raw: BTreeMap<String, String>,
-    /// The effective value of each setting that differs from its configured or default value, for DescribeConfigs. The
-    /// difference may be due to the machine, other settings or a limit.
+    /// The value in effect for each setting whose configured or default value was overridden, for DescribeConfigs. The
+    /// cause may be the machine, other settings or a limit.
     pub in_force: BTreeMap<&'static str, String>,
     /// Reads and changes the process's log levels.
     pub loggers: Arc<dyn Loggers>,

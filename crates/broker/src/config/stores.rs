@@ -5,7 +5,7 @@ use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::listener;
 use raftsman_types::{BrokerId, CollectMap};
 
-/// Validates dynamic changes to the keystores and truststores of a node's listeners before they are applied.
+/// Validates dynamic changes to a node's listener keystores and truststores, before the changes are applied.
 pub trait Stores: Debug + Send + Sync {
     /// Validates the keystore and truststore files that the settings in `altered` refer to (see [`altered_stores`]).
     /// `named` lists the keys that the request changes, and only the listeners of these keys are checked.

@@ -43,7 +43,7 @@ impl Limits {
     }
 }
 
-/// Why the records of a state machine step cannot be written. None of them reaches the log.
+/// Why the records of one coordinator operation cannot be written. None of them reaches the log.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unwritable {
     #[error(transparent)]

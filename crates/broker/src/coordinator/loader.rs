@@ -154,7 +154,7 @@ pub fn is_readable(topic: &str, key: &[u8], value: Option<&[u8]>) -> Result<(), 
     decoded.map_err(|error| error.to_string())
 }
 
-/// Replays a log into a machine's state.
+/// Replays a log to rebuild a coordinator's state.
 struct Replayer<M: Machine> {
     stored: Stored<M>,
     unknown: u64,

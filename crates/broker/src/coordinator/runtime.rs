@@ -47,7 +47,8 @@ pub(super) struct Runtime<M: Machine> {
     pub shell: Shell<M>,
     pub timer: Timer,
     pub stopped: Notify,
-    /// Wakes the requests that wait for a shard when a shard finishes loading or a partition's leader changes.
+    /// Notified when a shard finishes loading or a partition's leader changes. Wakes the requests that wait for a
+    /// shard.
     pub shards_changed: Notify,
     pub loads: Semaphore,
     pub metrics: CoordinatorMetrics,
@@ -112,8 +113,8 @@ impl<M: Machine> Runtime<M> {
             self.shards_changed.notify_waiters();
             moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
-        // An ACL change is also reported as a topic change. ACLs decide which topics a member's subscription pattern
-        // matches, and which topics may be created for the member.
+        // Shards get `Event::TopicsChanged` for an ACL change too. ACLs decide which topics a member's subscription
+        // pattern matches, and which topics may be created for the member.
         if changes_topics(delta) || before.acls != image.acls || before.features != image.features {
             for driver in self.drivers() {
                 driver.on_topics_changed(image);
@@ -193,8 +194,8 @@ impl<M: Machine> Runtime<M> {
         incidents.next_deadline()
     }
 
-    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. If this broker may
-    /// have lost the partition's leadership unnoticed, it first asks the followers to confirm its leadership. This
+    /// Sends a request to a shard and waits for the response, indefinitely if `timeout` is `None`. If this broker
+    /// cannot be sure that it still leads the shard's partition, it first asks the followers to confirm that. This
     /// prevents a response from stale state.
     pub async fn ask(
         &self,
@@ -234,8 +235,8 @@ impl<M: Machine> Runtime<M> {
         self.response_timeout
     }
 
-    /// Appends the marker that ends a producer's transaction immediately. The returned future completes when the marker
-    /// is committed.
+    /// Appends a producer's transaction marker during this call. The returned future completes when the marker is
+    /// committed.
     pub fn end_transaction(
         &self,
         at: TopicIdPartition,

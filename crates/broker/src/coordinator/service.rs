@@ -96,8 +96,8 @@ impl CoordinatorService {
         self.runtime.publish(delta, image);
     }
 
-    /// Handles a group request. If this broker may have lost the group's partition unnoticed, it first asks the
-    /// followers to confirm its leadership. This prevents a response with stale offsets or members.
+    /// Handles a group request. If this broker cannot be sure that it still leads the group's partition, it first asks
+    /// the followers to confirm its leadership. This prevents a response with stale offsets or members.
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;

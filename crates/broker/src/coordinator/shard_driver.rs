@@ -115,7 +115,8 @@ impl<M: Machine> ShardDriver<M> {
         verification: Option<&Verification>,
     ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
-            // Ask the replica whether this broker is still the leader, because the coordinator's metadata may be stale.
+            // The replica is no longer the leader. The replica is checked because the coordinator's metadata may be
+            // stale.
             return Ok(Err(ErrorCode::NotCoordinator));
         }
         let mut inner = self.inner.lock();
@@ -355,7 +356,7 @@ impl<M: Machine> ShardDriver<M> {
                 inner.respond(request, Err(error));
             }
         }
-        // Reject the remaining requests, which the state machine no longer tracks, so that every request gets a
+        // The state machine no longer tracks the remaining requests. Reject them here, so that every request gets a
         // response.
         for (_, waiting) in inner.waiting.drain() {
             let _ = waiting.send(Err(error));

@@ -97,8 +97,8 @@ pub struct PendingRequest<M: Machine> {
 }
 
 impl SteppedGroups {
-    /// Returns the followers' pending confirmation that this broker still leads the group's partition, or `None` if no
-    /// confirmation is needed. The request must wait for it, as in [`CoordinatorService::ask`].
+    /// Asks the followers to confirm that this broker still leads the group's partition. Returns `None` if no
+    /// confirmation is needed. Otherwise the request must wait for the result, as in [`CoordinatorService::ask`].
     pub fn proof_of_leadership(
         &self,
         request: &groups::Request,
@@ -155,8 +155,8 @@ impl SteppedGroups {
 }
 
 impl SteppedTransactions {
-    /// Returns the followers' pending confirmation that this broker still leads the request's partition, or `None` if
-    /// no confirmation is needed. The request must wait for it.
+    /// Asks the followers to confirm that this broker still leads the request's partition. Returns `None` if no
+    /// confirmation is needed. Otherwise the request must wait for the result.
     pub fn proof_of_leadership(
         &self,
         request: &transactions::Request,
@@ -183,8 +183,8 @@ impl SteppedTransactions {
 }
 
 impl SteppedShareStates {
-    /// Returns the followers' pending confirmation that this broker still leads the request's partition, or `None` if
-    /// no confirmation is needed. The request must wait for it.
+    /// Asks the followers to confirm that this broker still leads the request's partition. Returns `None` if no
+    /// confirmation is needed. Otherwise the request must wait for the result.
     pub fn proof_of_leadership(
         &self,
         request: &share_state::Request,

@@ -43,8 +43,8 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
     loop {
         let Some(live) = runtime.upgrade() else { return };
         let timer = &live.timer;
-        // This task is awake, so the deadlines that the ticks below set need not notify it. No deadline is earlier than
-        // 0, so storing 0 suppresses those notifications.
+        // This task is awake, so it needs no notification when a tick below sets a deadline. Storing 0 suppresses those
+        // notifications, because no deadline is earlier than 0.
         timer.wakes_at_ms.store(0, Ordering::Release);
         let now = live.now().monotonic;
         let drivers = live.drivers();

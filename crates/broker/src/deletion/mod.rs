@@ -26,8 +26,8 @@ use crate::cluster::{BrokerStatus, MetadataCache};
 use crate::config::BrokerConfig;
 
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
-/// The initial interval between requests to the active controller. It applies, with a backoff, until this broker has
-/// learned the time on which a majority of nodes agrees.
+/// The initial interval between requests to the active controller. The interval grows with each request. Once this
+/// broker has learned the wall-clock time on which a majority of nodes agrees, `EXCHANGE_INTERVAL` applies.
 const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The delay between a metadata change and storing the new `MetadataPosition` in the log directories. The delay keeps
@@ -35,8 +35,8 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
-/// A broker's safeguards against unsafe deletion: whether deletion is suspended, and the object storage wrapper that
-/// checks for a second writer.
+/// A broker's safeguards against unsafe deletion. They track whether deletion is suspended, and detect a second writer
+/// in the object storage.
 #[derive(Default)]
 pub struct Deletion {
     pub status: Arc<DeletionStatus>,

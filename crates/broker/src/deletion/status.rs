@@ -72,7 +72,7 @@ struct State {
     is_split: bool,
     skews: Vec<ClockSkew>,
     /// The earliest time at which objects may be deleted from object storage. `None` until the storage has been checked
-    /// for a second writer.
+    /// for a second writer, such as a copy of this cluster.
     deletes_objects_from: Option<Instant>,
 }
 
@@ -94,8 +94,8 @@ impl DeletionStatus {
     }
 
     /// Records the metadata position of `image`. Call this before publishing the image to the replicas. The first call
-    /// also suspends deletion if the logs are newer than the metadata. The evidence for that is a position stored by
-    /// the previous run, or the result of `find_newer_log`.
+    /// also suspends deletion if the logs are newer than the metadata. It detects that from the position that the
+    /// previous run stored, or by calling `find_newer_log`.
     pub(crate) fn observe(&self, image: &MetadataImage, find_newer_log: impl FnOnce() -> Option<String>) {
         let (Some(cluster_id), Some(position)) = (image.cluster_id.as_deref(), image.position()) else { return };
         let is_first = self.state.read().applied.is_none();
@@ -234,7 +234,7 @@ const REMEDY_OF_SECOND_WRITER: &str =
 /// returns a message that describes the lost metadata.
 fn lost_version(image: &MetadataImage, broker: BrokerId, seen: MetadataPosition) -> Option<String> {
     // Below feature level 4, the image does not record controller activations, so `ancestry_of` can miss lost metadata.
-    // Therefore also check that the broker's new epoch is higher than the metadata version of its previous run.
+    // Therefore also check that the new broker epoch, which is a metadata version, is higher than `seen.version`.
     let begins_later = image.broker_epoch(broker).is_none_or(|epoch| epoch.0.unsigned_abs() > seen.version);
     if image.ancestry_of(seen) == Ancestry::Contained && begins_later {
         return None;

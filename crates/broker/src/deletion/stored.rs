@@ -1,4 +1,5 @@
-//! The file in each log directory that keeps the broker's metadata position and deletion suspensions across restarts.
+//! A file in each log directory that persists two things across restarts: the position that the broker has reached in
+//! the metadata log, and any suspensions of data deletion.
 
 use std::path::{Path, PathBuf};
 
@@ -44,8 +45,8 @@ pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) ->
     let mut raised = Suspensions::default();
     raised.raise(rand::random(), SuspensionCause::NewerLogs, reason);
     log_dirs.iter().filter(|directory| directory.is_dir()).try_for_each(|directory| {
-        // Overwrite a corrupt file. At startup it would only cause a `NewerLogs` suspension, which is added here
-        // anyway.
+        // A corrupt file can be overwritten. Its only effect at startup would be to suspend deletion with the cause
+        // `NewerLogs`, and this function stores such a suspension anyway.
         let stored = read(directory).ok().flatten().filter(|stored| stored.cluster_id == cluster_id);
         let mut stored = stored.unwrap_or(StoredPosition { cluster_id: cluster_id.to_owned(), ..Default::default() });
         stored.suspensions.extend(suspensions_to_pb(&raised));

@@ -53,7 +53,8 @@ struct Checks {
     last: Option<(Instant, Result<Checked, BucketError>)>,
     /// The IDs of the writer markers left by earlier processes with this broker ID, as found by the first listing.
     predecessors: Option<Vec<u64>>,
-    /// For each broker process whose marker has a newer metadata position than this broker: when that was first seen.
+    /// The broker processes whose markers show newer metadata than this broker has, each with the time at which this
+    /// was first seen.
     ahead_since: BTreeMap<IncarnationId, Instant>,
 }
 
@@ -109,8 +110,9 @@ impl GuardedBucket {
         }
     }
 
-    /// Returns the IDs of all writer markers, so that an operator who resumes deletion can confirm those markers.
-    /// Returns no IDs if the listing fails. Another cluster's marker then suspends deletion again later.
+    /// Returns the IDs of all writer markers, so that an operator who resumes deletion can confirm those markers. If
+    /// the listing fails, returns no IDs. No marker is then confirmed, so another cluster's marker will suspend
+    /// deletion again.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
         let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
@@ -175,9 +177,9 @@ impl GuardedBucket {
             self.is_marked.store(is_needed, Ordering::Release);
             obsolete.append(&mut own);
         }
-        // A predecessor's marker may mean that this broker is a copy, and that the original broker is still running.
-        // Delay deletions, so that the original has time to see this broker's marker and to set `is_contested` in its
-        // own marker.
+        // A marker from an earlier process with this broker ID may mean that this broker runs on a copied disk, while
+        // the original broker is still running. Delay deletions, so that the original has time to see this broker's
+        // marker and to report the conflict in its own marker (`is_contested`).
         let delay = if has_predecessor { 2 * self.interval + MIN_INTERVAL } else { Duration::ZERO };
         self.status.allow_deleting_objects(delay);
         if !obsolete.is_empty()

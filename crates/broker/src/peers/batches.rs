@@ -47,7 +47,8 @@ pub(crate) struct Batches<I: BatchItem> {
 
 struct Queue<I: BatchItem> {
     waiting: Vec<(I, oneshot::Sender<I::Output>)>,
-    /// Whether a request has been in flight for less than [`SLOW_REQUEST_THRESHOLD`], and so delays the next request.
+    /// Whether the next request must wait for a request in flight. A request stops delaying the next one after
+    /// [`SLOW_REQUEST_THRESHOLD`].
     is_asking: bool,
     slow: usize,
 }
@@ -83,8 +84,8 @@ impl<I: BatchItem> Batches<I> {
         }
     }
 
-    /// Sends the queued items, one request at a time, until the queue is empty. If a request is slow, this task ends
-    /// after that request, and a new task sends the remaining items.
+    /// Sends the queued items, one request at a time, until the queue is empty. If a request is slow, a new task sends
+    /// the remaining items, and this task ends when the slow request completes.
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));

@@ -15,9 +15,8 @@ use tokio::time::{Instant, timeout};
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
 
-/// How long the follower task waits, once it has caught up, before it long-polls the leader of `_schemas`. Each call of
-/// [`SchemaService::fresh`] cancels the poll. Without this delay, a burst of calls would start and cancel one poll
-/// each.
+/// Once the follower task has caught up, it waits this long before it long-polls the leader of `_schemas`. Each call of
+/// [`SchemaService::fresh`] cancels the poll, so without the delay every call in a burst would start and cancel a poll.
 const QUIET: Duration = Duration::from_millis(20);
 /// The registry is reloaded if the leader of `_schemas` has not responded for this long, because compaction may have
 /// removed tombstones that this broker has not seen.

@@ -90,8 +90,8 @@ impl SchemaService {
         let channel = match link.as_ref().filter(|link| link.address == address) {
             Some(link) => link.channel.clone(),
             None => {
-                // Connect on the broker's runtime. The caller may run on an HTTP listener's runtime, which the
-                // connection outlives.
+                // Connect on the broker's runtime. The caller may be running on an HTTP listener's runtime, and the
+                // connection must outlive that runtime.
                 let _entered = self.0.runtime.enter();
                 let connector = raftsman_net::connector(SILENCE_LIMIT, self.0.config.inter_broker_security.clone());
                 let endpoint = raftsman_net::endpoint(&address).map_err(|error| root_cause(&error))?;

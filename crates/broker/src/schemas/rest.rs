@@ -79,8 +79,8 @@ impl SchemaService {
                 return Ok(response);
             }
         }
-        // Evaluate the request on this broker first. Most requests are rejected or register a known schema. Those write
-        // nothing, so they need not queue at the leader of `_schemas`.
+        // Evaluate the request on this broker first. Most requests write nothing, because they are rejected or register
+        // a known schema. Such requests need not queue at the leader of `_schemas`.
         let fresh = self.fresh().await?;
         self.report_hidden_id(&fresh, caller, &request);
         let decision = self.decide_on(threads, fresh, caller, request).await?;
@@ -108,7 +108,7 @@ impl SchemaService {
         }
     }
 
-    /// Charges a change's records to the caller's `producer_byte_rate`, and waits for the throttle time.
+    /// Charges the size of `records` to the caller's `producer_byte_rate` quota, and waits for the throttle time.
     async fn await_quota(&self, caller: &Caller, records: &[Record]) -> Result<(), Response> {
         let bytes =
             records.iter().map(|record| record.key.len() + record.value.as_ref().map_or(0, |it| it.len())).sum();

@@ -39,8 +39,8 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// Returns a broker that serves the schema registry if topic `name` belongs to the built-in registry. Clients may then
-/// neither write to the topic nor delete it. A stopped broker counts too, because it may restart.
+/// If `name` is the built-in schema registry's topic, returns a broker that serves the registry. Clients may then
+/// neither write to the topic nor delete it. The broker may be a stopped one, because it may restart.
 pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
     if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
         return None;

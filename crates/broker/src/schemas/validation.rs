@@ -29,12 +29,12 @@ const MAX_JSON_BYTES: usize = 4 << 20;
 /// How long the check of one batch may take.
 pub const MAX_TIME: Duration = Duration::from_secs(5);
 
-/// One use of a schema in a topic, which is the key of [`KnownSchemas`]. The `usize` is 0 for record keys and 1 for
-/// record values.
+/// The cache key of [`KnownSchemas`]: one use of a schema in a topic. The `usize` is 0 for record keys and 1 for record
+/// values.
 type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
 
-/// A connection's cache of the schemas that are known to be registered under the subject that their topic requires. The
-/// cache is valid for one revision of the registry.
+/// A connection's cache of schemas that passed the subject check: each is registered under the subject that its topic
+/// requires. The cache is valid for one revision of the registry.
 #[derive(Default)]
 pub struct KnownSchemas {
     revision: Revision,

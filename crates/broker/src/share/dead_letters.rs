@@ -33,8 +33,8 @@ const CREATION_WAIT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(100), max: Duration::from_secs(5) };
 /// The approximate size limit for one read of original records, and for one batch written to the dead-letter topic.
 const PORTION_BYTES: usize = 1 << 20;
-/// The assumed record size, which keeps the read small if only a few original records are needed. Underestimating is
-/// harmless, because a read always returns at least one batch.
+/// The assumed size of a record, used to limit the bytes read when only a few original records are needed.
+/// Underestimating is harmless, because a read always returns at least one batch.
 const READ_BYTES_PER_RECORD: usize = 16 * 1024;
 
 /// The offset of a rejected or undeliverable record, and the record itself unless it is deleted or corrupt.

@@ -113,9 +113,9 @@ pub(super) fn is_mostly_skipped(batch: &RecordBatch, acquired: &[Acquired]) -> b
     2 * count_acquired(acquired, batch.base_offset(), batch.last_offset()) < i64::from(batch.header().record_count)
 }
 
-/// Rewrites a batch to contain only its acquired records, if those are less than half of the batch. Per-key ordering
-/// delivers one record of a key at a time, so a batch of 500 records with one key would otherwise be sent 500 times. A
-/// corrupt batch is returned unchanged, so that the client reports the corruption.
+/// Rewrites a batch to contain only its acquired records, if those are less than half of the batch. Without this, a
+/// batch of 500 records with one key would be sent 500 times under per-key ordering, which delivers one record of a key
+/// at a time. A corrupt batch is returned unchanged, so that the client reports the corruption.
 pub fn only_acquired(batch: &RecordBatch, acquired: &[Acquired]) -> Bytes {
     let rewritten = is_mostly_skipped(batch, acquired).then(|| rewrite(batch, acquired).ok()).flatten();
     rewritten.filter(|bytes| bytes.len() < batch.size_in_bytes()).unwrap_or_else(|| batch.bytes().clone())

@@ -22,8 +22,8 @@ use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a share fetch waits for the share coordinator to return the partition's state.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long [`Driver::load`] waits for already acknowledged writes to be committed, before it looks up the latest
-/// offset.
+/// How long [`Driver::load`] waits for records to be committed if their producers already have an acknowledgement. It
+/// then looks up the latest offset.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
@@ -37,7 +37,7 @@ pub(super) struct Shared {
     pub write_timeout: Duration,
     pub clock: SystemClock,
     pub tokio: Handle,
-    /// The broker-wide usage of the budget for waiting records, which is the sum of all [`WaitingBudget`]s.
+    /// How much of the budget for waiting records is in use on this broker, summed over all [`WaitingBudget`]s.
     pub waiting_total: Arc<AtomicI64>,
     /// Counts the records that were deleted from the log while a backoff, a delay or per-key ordering held them back.
     pub removed: Counter,
@@ -157,8 +157,8 @@ impl Driver {
     fn prepare(&self, inner: &mut Inner) -> BeforeChange {
         let now = self.shared.clock.monotonic();
         let machine = inner.kept.machine_mut();
-        // Advance the time before capturing `readiness`, so that an expired delivery delay does not wake members. Each
-        // member has its own timer for that.
+        // Advance the time before capturing `readiness`, so that a record that has become due does not count as a
+        // change and wake members. Each member has its own timer for delivery delays.
         if machine.rules().delay_ms.is_some() {
             machine.set_wall_time(self.shared.replicas.wall_time());
         }

@@ -20,8 +20,8 @@ use crate::reserved_read::read_reserved;
 const MAX_READ_ATTEMPTS: usize = 10;
 /// The size of a fetch's first read, which is used to estimate the record size.
 const FIRST_READ: usize = 16 * 1024;
-/// Limits each read to this multiple of the bytes read so far. The read size is estimated from the first records, so it
-/// would be too high if those records were unusually large.
+/// Caps the estimated size of the next read at this multiple of the bytes read so far. The cap is needed because the
+/// estimate comes from the first records, which may be unusually large.
 const MAX_GROWTH: usize = 8;
 /// The maximum bytes that [`Driver::read_ahead`] reads to inspect the keys and timestamps of upcoming records. The
 /// first batch may exceed this size.
@@ -69,8 +69,8 @@ impl AcquiredBatches {
 }
 
 /// The progress of reading one partition in steps of increasing size, until enough records are found. A single read up
-/// to the request's byte limit would usually return far more records than the member can acquire. The right size is not
-/// known in advance, because it depends on the record size.
+/// to the request's byte limit would usually return far more records than the member can acquire. How many bytes to
+/// read is not known in advance, because it depends on the record size.
 struct Reading {
     /// The offset of the next read.
     next: Offset,
@@ -80,7 +80,7 @@ struct Reading {
     max_bytes: usize,
     at_least_one: bool,
     bytes: usize,
-    /// Why reading stopped, if it cannot continue regardless of `wanted`.
+    /// Set if reading has to stop even though it may not have reached `wanted`.
     stop: Option<Stop>,
     batches: Vec<RecordBatch>,
     found: Vec<BatchRange>,

@@ -68,9 +68,9 @@ impl ShareService {
         self.0.shared.removed.get()
     }
 
-    /// Runs the periodic cleanup. Drops the waiting records that retention, an offset reset or the group's deletion has
-    /// made obsolete. Shortens running backoffs if the group's backoff setting was lowered. Unloads idle share
-    /// partitions. Fetches cannot do this work, because they do not read a share partition that has no members or is at
+    /// Runs the periodic cleanup. Drops the waiting records that were made obsolete by retention, an offset reset or
+    /// the group's deletion. Shortens running backoffs if the group's backoff setting was lowered. Unloads idle share
+    /// partitions. This work cannot be left to fetches: no fetch reads a share partition that has no members or is at
     /// its limit of waiting records.
     pub(crate) async fn check(&self, now: Instant) {
         for driver in self.drivers().iter().filter(|driver| driver.has_waits()) {

@@ -11,8 +11,8 @@ use super::{Actor, Effect, FinishedDecision, InFlight, PendingDecision, Phase, P
 use crate::decide::{self, BrokerReference, Outcome, Reply, Request};
 
 impl<R: Rng> Actor<R> {
-    /// Proposes this controller's `Activate` record if it is due. An active controller instead proposes its next entry
-    /// to Raft, unless an entry is already in flight.
+    /// Proposes the next entry to Raft. If this controller is waiting to become active, that is its `Activate` record,
+    /// once due. If it is active, that is the next decided entry, unless an entry is already in flight.
     pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if let Phase::Waiting(at) = self.phase
             && now >= at

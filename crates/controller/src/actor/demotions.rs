@@ -51,8 +51,8 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// Queues the next step of a controlled shutdown, unless `Pacing` holds it back. In that case nothing happens until
-    /// the broker's next heartbeat repeats the shutdown request.
+    /// Queues the next batch of leadership transfers for a controlled shutdown. Does nothing while brokers are still
+    /// applying the previous batch. The broker's next heartbeat then repeats the shutdown request.
     pub(super) fn continue_shutdown(&mut self, now: MonotonicTime, broker: BrokerReference, effects: &mut Vec<Effect>) {
         if !self.pacing.may_step(now, &self.sessions, &self.applied, effects) {
             return;

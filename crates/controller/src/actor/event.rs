@@ -32,7 +32,7 @@ pub enum Event {
         proposal: ProposalId,
         outcome: ProposalOutcome,
     },
-    /// The moves that `Effect::PlanMoves` asked for.
+    /// The replica moves that the balancer proposes in response to `Effect::PlanMoves`.
     MovesPlanned(Vec<ProposedMove>),
     /// The result of polling the quorum's controllers for their supported features. The actor keeps the result until it
     /// loses leadership.

@@ -1,5 +1,6 @@
-//! Simulates the loss of a broker in a cluster whose decisions take longer than the session timeout. The test runs the
-//! real `Actor` and the brokers' real `ControllerContact` leases. A simulated Raft commits one entry per step.
+//! Simulates the loss of a broker in a cluster so large that a controller decision outlasts the session timeout. The
+//! test runs the real `Actor` and the brokers' real `ControllerContact` leases. A simulated Raft commits one entry per
+//! step.
 
 use raftsman_metadata::MetadataRecord;
 use raftsman_protocol::messages::create_topics::CreatableTopic;

@@ -34,8 +34,9 @@ impl<R: Rng> Actor<R> {
         if was_active {
             effects.push(Effect::Active(false));
         }
-        // An entry with an unknown outcome may still be applied. Propose `Activate` immediately, because committing it
-        // makes that entry stale. After other failures, back off, because Raft may keep rejecting entries.
+        // An entry with an unknown outcome may still be applied. Propose `Activate` immediately: once it is committed,
+        // that entry is stale and has no effect. After other failures, back off, because Raft may keep rejecting
+        // entries.
         let is_open = was_active && failure == NotDecided::Unknown;
         let retry = if is_open { now } else { now + ACTIVATION_RETRY };
         self.phase = Phase::Waiting(retry);
@@ -63,14 +64,15 @@ impl<R: Rng> Actor<R> {
         self.carry_out(now, wanted, effects);
     }
 
-    /// Moves the replies that wait for the in-flight entry to `orphans`, until `Event::Proposed` reports the outcome.
+    /// Stops tracking the in-flight entry. Its pending replies are kept in `orphans` until `Event::Proposed` reports
+    /// the entry's outcome.
     pub(super) fn orphan(&mut self) {
         if let Some(in_flight) = self.in_flight.take() {
             self.orphans.insert(in_flight.proposal, in_flight.parked);
         }
     }
 
-    /// Drops the entries that were never proposed, and the running decision.
+    /// Drops the entries that were never proposed to Raft, and abandons the decision that is being computed.
     fn drop_unproposed(&mut self, effects: &mut Vec<Effect>) {
         let version = self.applied.version;
         for parked in std::mem::take(&mut self.pipeline).into_parked() {

@@ -160,7 +160,7 @@ pub struct Actor<R> {
     /// The sender of the request that is being decided, or `None` if no decision is running.
     deciding: Option<Origin>,
     in_flight: Option<InFlight>,
-    /// The held-back replies of proposals from earlier controller epochs, until each proposal's outcome is known.
+    /// Replies that still wait for the outcome of a proposal from an earlier controller epoch.
     orphans: BTreeMap<ProposalId, Vec<Parked>>,
     next_proposal: u64,
     parked: usize,

@@ -6,8 +6,8 @@ use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
-/// The size up to which further decisions are added to a metadata log entry. The last decision may exceed this limit,
-/// but the entry still fits in 256 KiB, unless that decision is a large change of one topic.
+/// Decisions are batched into one metadata log entry until the entry reaches this size. The last decision may take the
+/// entry over the limit, but not over 256 KiB, unless that decision is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The maximum number of entries that wait to be proposed. Further requests stay queued without being decided.
@@ -123,8 +123,8 @@ impl Pipeline {
         }
     }
 
-    /// Queues the records of a validated outcome. `image` is the image with those records applied. The reply is
-    /// attached to the last waiting entry, or is returned if no entry is waiting.
+    /// Queues the records of a validated decision. `image` is the image with those records applied. The reply is held
+    /// back with the last queued log entry, or is returned if the queue is empty.
     pub(super) fn accept(
         &mut self,
         origin: Origin,
@@ -135,7 +135,7 @@ impl Pipeline {
     ) -> Option<Parked> {
         let base_version = self.image.version;
         let parked = Parked { origin, reply: outcome.reply, incident, audit, is_split: outcome.entries.len() > 1 };
-        // Restore the version from before this outcome, because `open_entry` advances it below.
+        // Take the new image but keep the old version, because `open_entry` below advances the version.
         self.image = image;
         self.image.version = base_version;
         for (at, records) in outcome.entries.into_iter().enumerate() {

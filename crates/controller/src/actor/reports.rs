@@ -1,5 +1,6 @@
-//! Stores the log summaries and log directory generations that brokers report in heartbeats, and schedules the
-//! decisions that use them.
+//! Stores what brokers report in heartbeats, and schedules the decisions that use it. A log summary describes a replica
+//! of a leaderless partition, for electing a leader. A log directory's generation is a counter that reveals whether the
+//! directory was restored from an older copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -127,8 +128,8 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        // Bypass the deduplication of `request_internally`. An equal request may still await its commit, but it was
-        // decided without the newest log reports.
+        // Queue the request directly, because `request_internally` would drop it if an identical request is still
+        // uncommitted. That earlier request was decided without the newest log reports.
         for partitions in self.reports.take_due(now, &self.applied).chunks(MAX_ELECTIONS) {
             self.urgent.push_back(Internal::ElectLeaderless(partitions.to_vec()));
         }

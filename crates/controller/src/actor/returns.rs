@@ -35,8 +35,8 @@ impl Returns {
                 Some(known) if known.broker_epoch != broker.broker_epoch => true,
                 Some(known) => {
                     let was_fenced = known.state == BrokerState::Fenced;
-                    // A new broker also starts fenced, but unfencing it is not a return, because no
-                    // client has seen it down.
+                    // A new broker also starts fenced. Unfencing it does not count as rejoining, because no client has
+                    // seen it down.
                     is_fenced != was_fenced && (is_fenced || self.changed_at.contains_key(id))
                 }
                 None => is_fenced && knows_nothing,

@@ -238,7 +238,7 @@ fn nothing_is_decided_before_the_activation_is_applied() {
     let waiting = bench.ask(register(1));
     assert_eq!(bench.open.len(), 1);
     assert_eq!(bench.open[0].1.records, decide::activate(BrokerId(1), None));
-    // The activation is applied, but the actor's image is older, so nothing is decided yet.
+    // The `Activate` record is applied, but the actor's image does not include it yet, so nothing is decided.
     let (proposal, outcome) = bench.append();
     bench.step(Event::Proposed { proposal, outcome });
     assert!(bench.open.is_empty() && !bench.actor.is_active());

@@ -9,8 +9,8 @@ use super::request::Request;
 /// records are grouped into log entries, each of which leaves the metadata consistent.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outcome {
-    /// The records of each entry, in order. Empty if nothing changes. The first entry may be merged
-    /// with records that were decided on the same version.
+    /// The records of each entry, in order. Empty if nothing changes. The first entry may be merged with the records of
+    /// other decisions that were made on the same metadata version.
     pub entries: Vec<Vec<MetadataRecord>>,
     /// The reply, which may be sent once `entries` and the records of all earlier decisions are committed.
     pub reply: Reply,

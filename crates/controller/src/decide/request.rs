@@ -38,7 +38,7 @@ pub enum Request {
     /// Repeats the elections of partitions without a leader. Requested by the controller itself.
     ElectLeaderless(Vec<TopicIdPartition>),
     /// Records the generations that brokers have reported for their log directories. A generation is a counter that
-    /// reveals if a directory is rolled back. Requested by the controller itself.
+    /// reveals a restore from an older copy. Requested by the controller itself.
     RecordGenerations,
     /// A broker reports which log directory holds each of its replicas (KIP-858).
     AssignDirectories(AssignDirectories),

@@ -19,9 +19,9 @@ const ROUND: Duration = Duration::from_secs(1);
 const SLOW_ROUNDS: u32 = 3;
 /// To count as slow, a broker's delay must be at least this multiple of the other brokers' median delay.
 const SLOW_FACTOR: u32 = 5;
-/// Replaces `SLOW_FACTOR` for a demoted broker. The factor is lower to prevent flapping. A demoted broker is still slow
-/// if, for `UNRECOVERED_ROUNDS` consecutive rounds, its delay reaches both this multiple of its peers' delay and half
-/// of `broker.demotion.threshold.ms`.
+/// Replaces `SLOW_FACTOR` for a demoted broker, and is lower to prevent flapping. A demoted broker is still slow if its
+/// delay is high for `UNRECOVERED_ROUNDS` consecutive rounds. High means at least this multiple of its peers' delay,
+/// and at least half of `broker.demotion.threshold.ms`.
 const UNRECOVERED_FACTOR: u32 = 2;
 const UNRECOVERED_ROUNDS: u32 = 2;
 /// The minimum number of peers that a broker is compared with. A single peer is not enough to establish a normal delay.
@@ -67,7 +67,7 @@ pub enum DegradationEffect {
 pub struct Degradation {
     round_ends: Option<MonotonicTime>,
     brokers: BTreeMap<BrokerReference, Measurements>,
-    /// For each broker, when its last demotion ended and that demotion's `quiet_period_ms`.
+    /// For each broker, when its last demotion ended, and how long the broker had to work normally to end it (ms).
     ended: BTreeMap<BrokerId, (MonotonicTime, u32)>,
 }
 
@@ -225,8 +225,9 @@ impl Degradation {
         if !is_enabled {
             return image.demotions.keys().copied().map(DegradationEffect::Restore).collect();
         }
-        // Only one broker or rack can be demoted at a time. If that prevents a slow broker's demotion, demoted brokers
-        // that work normally again are restored before their quiet period ends.
+        // Only one broker or rack can be demoted at a time, so a current demotion may block that of another slow
+        // broker. In that case, restore the demoted brokers that work normally again, without waiting for their quiet
+        // period.
         let is_in_the_way = slow
             .iter()
             .any(|(other, _)| !image.is_demoted(other.broker) && why_not_demotable(image, other.broker).is_some());

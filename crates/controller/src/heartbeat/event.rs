@@ -47,7 +47,7 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Log directories that went offline since the broker registered.
     pub offline_directories: Vec<DirectoryId>,
-    /// The generation of each online log directory: a counter that reveals if the directory is rolled back.
+    /// The generation of each online log directory: a counter that reveals a restore from an older copy.
     pub generations: Generations,
     /// Summaries of the broker's logs for partitions that have no leader. Logs that were already reported on this
     /// stream are omitted.

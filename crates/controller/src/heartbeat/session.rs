@@ -17,9 +17,8 @@ pub(super) struct Session {
     /// The controller's committed metadata version when the broker's last heartbeat arrived.
     committed: u64,
     pub caught_up_at: Option<MonotonicTime>,
-    /// The metadata version that a fenced broker must apply before it can be unfenced. In that version the broker is
-    /// already fenced. With older metadata, the broker may believe that it still leads partitions that have new
-    /// leaders.
+    /// The metadata version that a fenced broker must apply before it can be unfenced. This version shows the broker as
+    /// fenced. With older metadata, the broker may believe that it still leads partitions that have new leaders.
     pub unfenced_from: Option<u64>,
     pub offline_directories: Vec<DirectoryId>,
     /// Whether the session's expiry has been reported. A new heartbeat clears the flag.

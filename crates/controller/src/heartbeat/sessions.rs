@@ -14,7 +14,7 @@ use crate::decide::{BrokerReference, Liveness};
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Extra time, on top of the session timeout, for a newly registered broker's first heartbeat. Committing the
-/// registration can be slow if the broker has very many replicas.
+/// registration can be slow if the broker has a large number of replicas.
 const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
 
 /// The active controller's sessions with all brokers. Callers pass the committed metadata image to its methods.
@@ -392,8 +392,8 @@ impl Sessions {
         let is_other = session.reference != probe.reference || reference_of(broker) != probe.reference;
         let is_connection_refused = result == ProbeResult::ConnectionRefused && !is_other;
         session.connection_refused_at = is_connection_refused.then(|| session.connection_refused_at.unwrap_or(now));
-        // A refused probe is inconclusive while the heartbeat stream is open. If the broker has exited, its stream will
-        // break, which triggers another probe.
+        // A refused probe connection does not prove that the broker is down while its heartbeat stream is open. If the
+        // broker has exited, the stream will break, which triggers another probe.
         let may_be_running = was_heard_since || is_connection_refused && session.stream.is_some();
         if result == ProbeResult::Responded || is_other || may_be_running || session.has_expired {
             return;
@@ -413,8 +413,8 @@ impl Sessions {
 }
 
 /// Requests the broker state change that a heartbeat implies. `has_caught_up` is true once a fenced broker has applied
-/// the metadata version in which this controller first saw it fenced. That version includes the new leaders of the
-/// broker's partitions.
+/// the metadata up to the version at which this controller first saw it fenced. The broker then knows the new leaders
+/// of its partitions.
 fn request_state_change(
     broker: &BrokerRegistration,
     heartbeat: &Heartbeat,

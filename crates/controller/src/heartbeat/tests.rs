@@ -265,7 +265,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
         |metadata_version, wants_fence| Heartbeat { metadata_version, wants_fence, ..heartbeat(reference(1, 49)) };
     assert_eq!(bench.hear_with(1, 7, beat(50, true)), [fenced()]);
     assert_eq!(bench.hear_with(2, 7, beat(49, false)), [fenced()]);
-    // The broker can be unfenced without applying the versions that were committed after its first heartbeat.
+    // To be unfenced, the broker need not apply the metadata that was committed after its first heartbeat.
     bench.image.version = 60;
     let unfence = SessionEffect::Unfence(reference(1, 49));
     assert_eq!(bench.hear_with(3, 7, beat(50, false)), [unfence, at_version(60, fenced())]);

@@ -30,8 +30,8 @@ impl RaftService {
         let feed = quorum.feed().clone();
         let authorizer = quorum.authorizer.clone();
         let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
-        // Authorize with the stored ACLs even before this controller has caught up. Otherwise the members would have no
-        // permissions at startup, and no quorum could form.
+        // Authorize with the stored ACLs even before this controller has caught up. Otherwise the other controllers
+        // would have no permissions at startup, and no quorum could form.
         Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 

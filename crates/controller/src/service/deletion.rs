@@ -12,8 +12,8 @@ use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 /// How long a node's clock reading stays valid. Expired readings are still used while a running node's clock disagrees
 /// with the time that a majority last agreed on.
 const READING_LIFETIME: Duration = Duration::from_secs(7);
-/// How long a new active controller requires the clocks of a majority of all nodes to agree. After this time, a
-/// majority of the running nodes is enough, so that dead brokers do not suspend retention forever.
+/// For this long after a controller becomes active, the clocks that agree must be a majority of all nodes. Afterwards,
+/// a majority of the running nodes is enough, so that dead brokers do not suspend retention forever.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The clock readings and deletion suspensions that nodes have reported since this controller became the leader.
@@ -140,9 +140,9 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        // Clocks of a majority agree, so from now on a majority of the running nodes is enough. Switch only after a
-        // broker has reported. Before that, the metadata log may not be replayed yet, so `expected` may have omitted
-        // the brokers.
+        // A majority of the clocks agree, so from now on a majority of the running nodes is enough. Relax the
+        // requirement only after a broker has reported. Before that, the metadata log may not be replayed yet, so
+        // `expected` may have omitted the brokers.
         if self.suspensions.is_some() {
             self.waits_until = now;
         }
@@ -153,9 +153,9 @@ impl DeletionMonitor {
         Some(WallTime(offset.saturating_add(millis(now))))
     }
 
-    /// Returns this node's wall time, unless it is more than `MAX_CLOCK_SKEW_MS` away from the clocks that last formed
-    /// a majority. In that case, returns the majority's time. A wrong timestamp in the metadata would make a deleted
-    /// topic expire early once the clock is corrected.
+    /// Returns this node's wall time, or the time that a majority last agreed on if the two differ by more than
+    /// `MAX_CLOCK_SKEW_MS`. This keeps wrong timestamps out of the metadata, where they would make a deleted topic
+    /// expire early once the clock is corrected.
     pub fn trusted_time(&self, (now, own): (MonotonicTime, WallTime)) -> WallTime {
         let last = self.last_majority.map(|offset| WallTime(offset.saturating_add(millis(now))));
         last.filter(|majority| majority.0.abs_diff(own.0) > MAX_CLOCK_SKEW_MS).unwrap_or(own)

@@ -57,7 +57,7 @@ enum TaskResult {
     Decided(Box<FinishedDecision>),
 }
 
-/// The runtimes for work that grows with the cluster size. On the driver's thread, such work would delay heartbeats.
+/// The runtimes for work whose cost grows with the cluster. On the driver's thread, such work would delay heartbeats.
 pub(crate) struct Workers {
     pub decisions: Handle,
     /// Streams metadata to the brokers, and collects the sizes of their replicas.

@@ -128,8 +128,8 @@ fn incremental_alter_configs(request: &pb::AlterConfigs) -> Result<IncrementalAl
     Ok(IncrementalAlterConfigsRequest { resources, validate_only: request.validate_only })
 }
 
-/// Returns the names of the topics or config resources in the request. They are needed to repeat a request-level error
-/// for each item.
+/// Returns the names of the topics or config resources in the request. If the whole request fails, the response repeats
+/// the error for each of these names.
 pub(super) fn item_names(request: &pb::AdministerRequest) -> Vec<String> {
     match &request.operation {
         None => Vec::new(),

@@ -39,7 +39,7 @@ async fn repeat<F: Future<Output = Input>>(
         if inputs.send(survey().await).await.is_err() {
             return;
         }
-        // Ignore the result: the next query is due whether the quorum has changed or the interval has elapsed.
+        // Ignore the result: both a change of the quorum and the end of the interval make the next query due.
         let _ = timeout(interval, states.wait_for(|state| key(state) != surveyed)).await;
     }
 }

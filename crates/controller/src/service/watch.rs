@@ -60,7 +60,7 @@ async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<()
     let ancestry = || quorum.feed().image().ancestry_of(position);
     let mut versions = quorum.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
-    // Ignore a timeout, because the ancestry is checked again below.
+    // Ignore a timeout, because the watcher's position is checked again below.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
     if ancestry() != Ancestry::Contained && !quorum.confirm_leadership().await {
         return Err(reply::not_active(quorum.state().leader_address.as_deref()));

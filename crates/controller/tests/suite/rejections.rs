@@ -51,8 +51,8 @@ fn world() -> World {
     world
 }
 
-/// Decides a request with the `denied` permissions denied to `user`. Returns the response, and whether the decision
-/// produced records.
+/// Runs a request against an authorizer that denies `user` the permissions in `denied`. Returns the response, and
+/// whether the request produced records.
 fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
     world.authorizer = Authorizer::standard(AuthorizerSettings::default());
     world.image.allow_all_but(user, denied);

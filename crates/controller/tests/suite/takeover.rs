@@ -6,7 +6,7 @@ use raftsman_types::BrokerId;
 
 use crate::support::{World, new_topic, registration};
 
-/// Returns a `KafkaOrigin` under which all current broker registrations appear to have been made by Kafka.
+/// Returns a `KafkaOrigin` that makes all current broker registrations look as if Kafka had made them.
 fn origin(world: &World) -> KafkaOrigin {
     KafkaOrigin { metadata_version: 21, kraft_version: 0, quorum_epoch: 1, first_version: world.image.version + 1 }
 }

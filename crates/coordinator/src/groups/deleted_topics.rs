@@ -25,8 +25,8 @@ const RETRY: Duration = Duration::from_secs(1);
 pub(super) struct DeletedTopics {
     /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
     recent: VecDeque<DeletedTopic>,
-    /// The deleted topics whose cleanup records the current event writes. Kept for a retry if the log rejects the
-    /// write.
+    /// The deleted topics that the current event is cleaning up. They are kept for a retry, in case the log rejects the
+    /// cleanup records.
     writing: Vec<DeletedTopic>,
     /// For each group whose cleanup write was rejected, the deleted topics to clean up in the retry.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,
@@ -92,9 +92,9 @@ impl DeletedTopics {
         held
     }
 
-    /// Returns the partitions of deleted topics that a member's `OUTDATED` tasks read. The mark does not say which
-    /// topic was deleted. If none of a task's input topics is in `recent`, all input partitions of the task are
-    /// returned.
+    /// Returns the partitions of deleted topics that are inputs of a member's `OUTDATED` tasks. `OUTDATED` does not say
+    /// which topic was deleted, so a task's input topics are looked up in `recent`. If none is found there, all input
+    /// partitions of the task are returned.
     pub fn outdated_inputs(&self, group: &StreamsGroup, member: &streams::Member) -> BTreeSet<(Str, i32)> {
         let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut partitions = BTreeSet::new();

@@ -73,10 +73,11 @@ impl Groups {
     }
 }
 
-/// Returns the time since which a consumer or streams group is known to be empty, and any records needed to store that
-/// time. Kafka's records have no field for it, so it is stored as the target assignment's timestamp. When the last
-/// member leaves, the group epoch moves ahead of the assignment epoch. The next expiry pass then advances the
-/// assignment epoch, with `now` as the timestamp.
+/// Returns since when a consumer or streams group is known to be empty, and any records needed to store that time.
+///
+/// Kafka's records have no field for this time, so the target assignment's timestamp is used. When the last member
+/// leaves, the group epoch moves ahead of the assignment epoch. The next expiry pass notices this, and advances the
+/// assignment epoch with `now` as the timestamp.
 fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
     if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {
         let mut draft = consumer::Draft::of(group_id, Some(group));

@@ -197,9 +197,9 @@ impl Machine for Groups {
         }
     }
 
-    /// Handles a write that the log rejected. Reschedules a cleanup after deleted topics, or else reloads the group
-    /// from the stored state. Only classic groups and protocol upgrades and downgrades need the reload, because they
-    /// change in-memory state before the write.
+    /// Handles a write that the log rejected. If the write was a cleanup after a topic deletion, schedules a retry.
+    /// Otherwise reloads the group from the stored state. Only classic groups and group protocol conversions (upgrades
+    /// and downgrades) need the reload, because they change in-memory state before the write.
     fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
@@ -302,8 +302,8 @@ impl Groups {
     /// Drops a classic group that has neither members nor a stored record.
     fn forget_if_vacant(&mut self, state: &State, group_id: &Str) {
         let has_record = state.group(group_id).is_some_and(|stored| stored.metadata.is_some());
-        // `is_untouched` is false once the generation is above 0. Such a group is kept, because the write of its first
-        // record may still be in flight.
+        // Keep a group whose generation is above 0 (`is_untouched` is false), because the write of its first record may
+        // still be in flight.
         if !has_record && self.classic.get(group_id).is_some_and(Group::is_untouched) {
             self.classic.remove(group_id);
         }

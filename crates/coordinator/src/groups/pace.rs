@@ -26,7 +26,7 @@ pub(super) fn settling_interval(members: usize) -> Duration {
     SETTLING_INTERVAL.max(BETWEEN_MEMBERS.saturating_mul(members))
 }
 
-/// The heartbeat interval after a rebalance. The interval grows in steps that double it, not continuously, because
+/// The heartbeat interval after a rebalance. The interval doubles in steps instead of growing continuously, because
 /// Kafka's clients log every change of the interval.
 pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Duration {
     let least = settling_interval(members);

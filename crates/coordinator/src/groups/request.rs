@@ -35,12 +35,12 @@ pub enum Request {
     Heartbeat(HeartbeatRequest),
     /// Removes members.
     LeaveGroup(LeaveGroupRequest),
-    /// Stores offsets. Each topic in the request must have its name set, and also has its topic id if that is known.
+    /// Stores offsets. The caller must set each topic's name, and also its topic id if that is known.
     OffsetCommit(OffsetCommitRequest),
     /// Stores offsets that take effect when the producer's transaction commits. The group's partition of
     /// `__consumer_offsets` is part of the transaction. The response is a [`Reply::OffsetCommit`].
     TxnOffsetCommit(TransactionalProducer, OffsetCommitRequest),
-    /// Reads offsets. Each topic in the request must have its name set, and also has its topic id if that is known.
+    /// Reads offsets. The caller must set each topic's name, and also its topic id if that is known.
     OffsetFetch(OffsetFetchRequestGroup),
     /// Like `OffsetFetch`, but an offset that an open transaction may change is rejected with UNSTABLE_OFFSET_COMMIT
     /// (KIP-447).

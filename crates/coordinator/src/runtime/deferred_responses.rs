@@ -63,7 +63,8 @@ impl<M: Machine> DeferredResponses<M> {
         self.last
     }
 
-    /// Marks the record's [`Record::Subject`] as uncommitted until `write` is committed.
+    /// Records that the entity that `record` changes (its [`Record::Subject`]) has uncommitted changes until `write` is
+    /// committed.
     pub fn touch(&mut self, record: &M::Record, write: WriteId) {
         self.uncommitted.insert(record.subject(), write);
     }

@@ -2,7 +2,8 @@ use super::deferred_responses::{DeferredResponses, Outgoing};
 use super::{Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
 use crate::Incident;
 
-/// The inputs of one step of a machine, and the records, responses and calls that the step produces.
+/// The context of one step, in which a state machine handles one event. It holds the step's inputs, and collects the
+/// records, responses and requests to other brokers (calls) that the step produces.
 #[derive(Debug)]
 pub struct EventContext<'a, M: Machine> {
     /// The time of the event.
@@ -99,8 +100,8 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.records.extend(records);
     }
 
-    /// Writes a record whose change the machine has already made in memory. If the log rejects it, the machine is told
-    /// with [`Machine::rejected`].
+    /// Writes a record for a change that the state machine has already made in memory. If the log rejects the record,
+    /// [`Machine::rejected`] is called.
     pub fn write_remembered(&mut self, record: M::Record) {
         self.records.push(record);
         self.is_ahead = true;

@@ -28,8 +28,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
     type Request: Debug;
     /// Responses to clients.
     type Reply: Debug + Send;
-    /// A request to another broker. Each call results in exactly one [`Input::CallResult`], even if the call fails. The
-    /// in-flight calls of a dropped shard are lost, so after loading the machine must repeat them from its stored
+    /// A request to another broker. Each call results in exactly one [`Input::CallResult`], even if the call fails. If
+    /// the machine is unloaded, its in-flight calls are lost. After loading, it must repeat them based on its stored
     /// state.
     type Call: Debug + Send;
     /// The result of a call. It must identify the call that it belongs to.
@@ -56,7 +56,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Called after a record is applied to the state, so that the machine can drop obsolete in-memory state.
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);
 
-    /// Lets the machine undo its in-memory changes to `subject` after the log has rejected their records (see
+    /// Called after the log has rejected records for `subject`, so that the machine can undo its in-memory changes (see
     /// [`EventContext::write_remembered`] and [`EventContext::call`]). The machine restores that subject from the
     /// stored state, and returns the waiting requests that it dropped. It may set timers, but must not write or send
     /// anything.

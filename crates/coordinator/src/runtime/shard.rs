@@ -90,7 +90,7 @@ pub struct Shard<M: Machine> {
     max_record_bytes: usize,
 }
 
-/// The output of a machine step, held until the driver reports whether the step's records were appended.
+/// The output of one state machine step, held until the driver reports whether the step's records were appended.
 #[derive(Debug)]
 struct InFlight<M: Machine> {
     transaction: Option<TransactionalProducer>,
@@ -209,7 +209,7 @@ impl<M: Machine> Shard<M> {
         }
     }
 
-    /// Tells [`DeferredResponses`] and the machine that a record was applied to the state.
+    /// Tells [`DeferredResponses`] and the state machine that a record was applied to the stored state.
     fn follow(&mut self, record: &M::Record, write: WriteId) {
         self.deferred.touch(record, write);
         self.machine.replayed(record, &mut self.deadlines);

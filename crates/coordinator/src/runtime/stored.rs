@@ -49,7 +49,7 @@ impl<M: Machine> Stored<M> {
         self.pending.producers()
     }
 
-    /// Whether the end of an open transaction may change the value of this key.
+    /// Whether committing an open transaction may change the value of this key.
     pub fn is_pending(&self, key: &<M::Record as Record>::Key) -> bool {
         self.pending.newest(key).is_some_and(|newest| newest > self.latest(key))
     }

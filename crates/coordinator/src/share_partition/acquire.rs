@@ -43,8 +43,8 @@ pub struct Acquired {
 struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
-    /// How many more records this fetch may acquire. `None` until the fetch includes a record that was redelivered
-    /// often enough for `redelivery_batch_limit` to apply.
+    /// How many more records this fetch may acquire. `None` until the fetch includes a suspected poison record (see
+    /// `redelivery_batch_limit`).
     left: Option<i64>,
 }
 
@@ -63,9 +63,9 @@ impl SharePartition {
         AcquireRequest { max_records: max_records.min(allowance).min(share), is_strict: true, ..request }
     }
 
-    /// Returns how many offsets to read, starting at [`next_offset`](Self::next_offset), to acquire up to `max_records`
-    /// records within the limits. The range ends before a long run of unavailable offsets, which would be wasteful to
-    /// read. The next fetch gets the records after that run.
+    /// Returns how many offsets a fetch should read, starting at [`next_offset`](Self::next_offset). The range covers
+    /// up to `max_records` records that can be acquired within `limits`. It ends before a long run of unavailable
+    /// offsets, which would be wasteful to read. The next fetch gets the records after that run.
     pub fn offsets_to_read(&self, limits: &Limits, max_records: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
         let mut left = max_records;
@@ -131,8 +131,8 @@ impl SharePartition {
         taken.records
     }
 
-    /// Acquires the available records in `from..=to` that already have spans, because they were delivered or inspected
-    /// before.
+    /// Acquires the available records in `from..=to` whose delivery state is already tracked in `self.spans`, such as
+    /// records that await redelivery. `take_new` acquires the untracked records.
     fn take_available(
         &mut self,
         mut from: Offset,
@@ -163,8 +163,8 @@ impl SharePartition {
         }
     }
 
-    /// Acquires the records in `first..=last` that are at or after `self.end`, and so have no spans yet. `acquire` adds
-    /// their spans after the last batch.
+    /// Acquires the records in `first..=last` whose delivery state is not tracked yet: those at or after `self.end`.
+    /// `acquire` adds them to `self.spans` once it has processed all batches.
     fn take_new(
         &mut self,
         first: Offset,

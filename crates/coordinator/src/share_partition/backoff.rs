@@ -8,8 +8,8 @@ const JITTER_DIVISOR: u32 = 5;
 
 impl SharePartition {
     /// Restarts the backoff of records that await redelivery. Call this after loading, because backoff deadlines are
-    /// not stored. If this broker still has the share partition from before the reload (`previous`), the records keep
-    /// their deadlines from `previous`.
+    /// not stored. `previous` is the share partition from before the reload, if this broker still has it. In that case,
+    /// the records keep their previous deadlines.
     pub fn restart_backoffs(&mut self, now: MonotonicTime, limits: &Limits, previous: Option<&SharePartition>) {
         self.transition(self.start, self.end - 1, &|span| {
             (span.status == Status::Available && span.deliveries > 0).then(|| retry(now, span, limits))

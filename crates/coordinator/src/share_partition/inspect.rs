@@ -6,9 +6,9 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{KeyQueues, Kind, Limits, SharePartition, Span, Status};
 
-/// Sets the minimum size of a read-ahead. While records are available, the leader reads ahead only if it has capacity
-/// for `min(limits.records, limits.waiting) / READ_AHEAD_STEPS` records. Otherwise each fetch would decompress a batch
-/// to inspect only a few records.
+/// Determines the minimum read-ahead: `min(limits.records, limits.waiting) / READ_AHEAD_STEPS` records. The minimum
+/// applies only while members still have records to acquire. Without it, each fetch would decompress a batch to inspect
+/// only a few records.
 const READ_AHEAD_STEPS: i64 = 8;
 
 /// The settings that hold records back because of their content.
@@ -122,8 +122,8 @@ impl SharePartition {
 
     fn may_inspect(&self, offset: Offset, limits: &Limits) -> bool {
         match offset < self.end {
-            // Count only delayed and blocked records towards the waiting limit. A record in backoff may be uninspected,
-            // and cannot finish until it is inspected. Counting it could block its own inspection and stall the
+            // Records in retry backoff do not count towards the waiting limit here. Such a record may still need
+            // inspection before it can be delivered. If it counted, it could block its own inspection and stall the
             // partition.
             true => self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked) < limits.waiting,
             false => self.capacity(limits) > 0,
@@ -156,8 +156,9 @@ impl SharePartition {
         }
     }
 
-    /// Unblocks the next record of each key in `first..=last`. Call this only once the share coordinator has stored
-    /// these records as finished. Otherwise a new leader could redeliver one of them after its successor, out of order.
+    /// For each key of the records `first..=last`, unblocks the next record with that key. Call this only once the
+    /// share coordinator has stored `first..=last` as finished. Otherwise a new leader could redeliver one of those
+    /// records after its successor, out of order.
     pub(super) fn free_keys(&mut self, first: Offset, last: Offset) {
         for head in self.keys.remove(first..last + 1) {
             self.transition(head, head, &|span| (span.status == Status::Blocked).then_some(Status::Available));
@@ -167,8 +168,8 @@ impl SharePartition {
     fn restart_inspection(&mut self) {
         self.inspected = self.start;
         self.latest_due = None;
-        // Keep the key queues if delivery is ordered. They include finished records that must block their keys until
-        // the share coordinator has stored them.
+        // Keep the key queues if delivery is ordered. A finished record must stay queued and block its key until the
+        // share coordinator has stored it as finished.
         if !self.rules.is_ordered {
             self.keys = KeyQueues::default();
         }

@@ -103,8 +103,8 @@ impl KeptPartition {
         self.stored >= change
     }
 
-    /// The spans with changes that the share coordinator has not confirmed. Each span is written whole, so that
-    /// adjacent finished ranges are merged in the stored state too.
+    /// Returns the spans (runs of records in the same state) with changes that the share coordinator has not confirmed.
+    /// Each span is written whole, so that adjacent finished ranges are merged in the stored state too.
     fn unstored_batches(&self) -> Vec<StateBatch> {
         let SharePartition { unstored, spans, .. } = &self.machine;
         let changed = unstored.iter().flat_map(|range| spans.overlapping(range.first..=range.last));
@@ -115,8 +115,8 @@ impl KeptPartition {
     }
 }
 
-/// The stored form of a span. Waiting and acquired records are stored as available. The stored delivery count of an
-/// acquired record excludes the delivery in progress.
+/// Converts a run of records in the same state to its stored form. Acquired records and records whose delivery is
+/// postponed are stored as available. The stored delivery count of an acquired record excludes the current delivery.
 pub(super) fn state_batch((first, span): (Offset, &Span)) -> Option<StateBatch> {
     let (state, deliveries) = match span.status {
         Status::Available | Status::Backoff(_) | Status::Delayed(_) | Status::Blocked => (AVAILABLE, span.deliveries),

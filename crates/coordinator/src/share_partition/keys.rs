@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use raftsman_types::Offset;
 
-/// For each key hash, the queue of records that are not yet stored as finished. Only a queue's head may be delivered.
+/// One queue of records per key hash. A record stays queued until the share coordinator has stored it as finished. Only
+/// a queue's head may be delivered.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct KeyQueues {
     keys: BTreeMap<Offset, u64>,

@@ -97,7 +97,7 @@ pub struct SharePartition {
     /// The delivery state of every offset from `start` to `end`.
     spans: Spans,
     start: Offset,
-    /// The offset after the last record that was inspected, acquired or finished.
+    /// The offset after the last record that was acquired, finished, or checked for its due time or key.
     end: Offset,
     /// Acknowledgements below this offset are ignored, because the records were deleted from the log. Initially 0, and
     /// set to the log start offset whenever the log start offset passes `start`.
@@ -114,7 +114,7 @@ pub struct SharePartition {
     allowances: BTreeMap<Str, i64>,
     wall: WallTime,
     /// The latest due time among the records already treated as due. If the wall clock goes back before this time, the
-    /// records are inspected again.
+    /// records' due times are checked again.
     latest_due: Option<WallTime>,
     removed: u64,
 }
@@ -159,7 +159,7 @@ impl SharePartition {
         self.start
     }
 
-    /// The offset after the last record that was inspected, acquired or finished.
+    /// The offset after the last record that was acquired, finished, or checked for its due time or key.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -180,7 +180,8 @@ impl SharePartition {
         self.spans.overlapping(self.start..=self.end).filter_map(kept::state_batch).collect()
     }
 
-    /// The next offset to acquire; `None` while a limit is reached or records must be inspected first.
+    /// The next offset to acquire. `None` while a limit is reached, or while the next records still have to be checked
+    /// for their due time or key.
     pub fn next_offset(&self, limits: &Limits) -> Option<Offset> {
         let available = self.spans.first_of(Kind::Available).map(|(first, _)| first);
         let next = available.or_else(|| (self.capacity(limits) > 0).then_some(self.end))?;
@@ -269,7 +270,8 @@ impl SharePartition {
         }
     }
 
-    /// Gives each span within `from..=to` the status that `next` returns for it, if any.
+    /// Calls `next` for each span (a run of records in the same state) within `from..=to`. If `next` returns a status,
+    /// the span gets that status.
     fn transition(&mut self, from: Offset, to: Offset, next: &dyn Fn(&Span) -> Option<Status>) {
         let mut first = from.max(self.start);
         while first <= to

@@ -44,13 +44,13 @@ pub(super) struct Span {
     pub last: Offset,
     pub status: Status,
     pub deliveries: i16,
-    /// The number of records in the range with which these records were first delivered. To isolate a poison record,
-    /// `redelivery_batch_limit` allows ever smaller fractions of this number per redelivery.
+    /// How many records were delivered together in these records' first delivery. To isolate a poison record, each
+    /// redelivery is limited to a smaller fraction of this number (see `redelivery_batch_limit`).
     pub together: i64,
 }
 
-/// A contiguous range of offsets, divided into [`Span`]s. Adjacent spans are merged if their state is equal or both are
-/// finished, so there are at most two spans for each unfinished record.
+/// A contiguous range of offsets, divided into [`Span`]s. Adjacent spans are merged if their states are equal or both
+/// are finished (acknowledged or archived). There are therefore at most two spans for each unfinished record.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Spans {
     by_first: BTreeMap<Offset, Span>,
@@ -156,8 +156,9 @@ impl Span {
             || (&self.status, self.deliveries, self.together) == (&other.status, other.deliveries, other.together)
     }
 
-    /// Ranks a finished span as the replay of a ShareUpdate record does, where the higher-ranked state wins. Two merged
-    /// finished spans take the higher rank, so that the merged state overrides every stored state of their records.
+    /// Returns the rank of an acknowledged or archived span. When a ShareUpdate record is replayed, the state with the
+    /// higher rank wins. Merging two such spans therefore keeps the higher rank, so that the merged state overrides
+    /// every state stored earlier for their records.
     fn precedence(&self) -> (i16, bool) {
         (self.deliveries, self.status == Status::Archived)
     }

@@ -21,8 +21,8 @@ pub struct WaitingSummary {
     pub blocked: i64,
     /// When the next backoff or delay ends.
     pub next_due: Option<WallTime>,
-    /// The offset of the record that blocks the most later records with the same key. If no record is blocked but the
-    /// waiting limit is reached, this is the offset of the first waiting record.
+    /// The offset of the record with the largest number of same-key records waiting behind it. If no record is blocked
+    /// but `is_limit_reached` is set, this is the offset of the first waiting record.
     pub blocking_offset: Option<Offset>,
     /// Whether so many records wait that the leader has stopped reading ahead.
     pub is_limit_reached: bool,
@@ -63,8 +63,8 @@ impl SharePartition {
 
     /// How long a member that found no records may wait before it fetches again, unless it is woken.
     pub fn next_wake_up(&self, now: MonotonicTime, limits: &Limits) -> Option<Duration> {
-        // Count available records too. If the wall clock jumps back, a record that is no longer due stays `Available`
-        // until it is inspected again.
+        // Count available records too, because they can become delayed again if the wall clock jumps back. Such a
+        // record stays `Available` until its due time is next checked.
         let timed = self.spans.count(Kind::Delayed) + self.spans.count(Kind::Available);
         let must_recheck = self.rules.delay_ms.is_some() && timed > 0 || self.is_limit_reached(limits);
         let recheck = must_recheck.then_some(RECHECK_INTERVAL);
@@ -78,8 +78,8 @@ impl SharePartition {
         self.spans.count(Kind::Backoff) + self.spans.count(Kind::Delayed) + self.spans.count(Kind::Blocked)
     }
 
-    /// The number of tracked records that the in-flight limit does not bound: waiting records, plus available records
-    /// in excess of that limit. The broker charges them to its memory budget.
+    /// The number of records that are tracked on top of the in-flight limit: all waiting records, plus the available
+    /// records that exceed the limit. The broker charges them to its memory budget.
     pub fn passed_over_count(&self, limits: &Limits) -> i64 {
         self.waiting_count() + (self.spans.count(Kind::Available) - limits.records).max(0)
     }

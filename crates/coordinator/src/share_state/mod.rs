@@ -116,9 +116,9 @@ pub struct Change {
     pub leader_epoch: i32,
     /// The new start offset, or -1 if unchanged.
     pub start: Offset,
-    /// The number of acknowledged or archived records. The value -1, together with a non-negative `start`, makes the
-    /// change replace the stored state instead of being merged. A leader sends -1 if its log has lost records that the
-    /// stored state covers.
+    /// The number of acknowledged or archived records. If this is -1 and `start` is non-negative, the change replaces
+    /// the stored state instead of being merged into it. A leader sends -1 if its log has lost records that the stored
+    /// state covers.
     pub finished_count: i32,
     /// The batches to merge into the stored state. Each record keeps its most advanced state.
     pub batches: Vec<StateBatch>,
@@ -145,7 +145,7 @@ type EventContext<'a> = runtime::EventContext<'a, ShareState>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sweep;
 
-/// An uninhabited call type, because the share coordinator sends no requests to other brokers.
+/// The type of calls to other brokers. It has no variants, because the share coordinator makes no such calls.
 #[derive(Debug)]
 pub enum NoCall {}
 

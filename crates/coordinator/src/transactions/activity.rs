@@ -78,8 +78,8 @@ pub(super) struct MarkerProgress {
 }
 
 impl MarkerProgress {
-    /// Returns the progress for a transaction whose written markers are unknown, as after loading. All markers are
-    /// resent at `now`.
+    /// Returns the progress to use if it is unknown which markers were written, for example after loading. All markers
+    /// are resent at `now`.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
         MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO, awaits_record: false }
     }
@@ -151,7 +151,7 @@ impl Transactions {
         }
     }
 
-    /// Cancels the retries that were scheduled in case the log rejected this record.
+    /// Called once the log has accepted `record`. Cancels the retries that were scheduled in case the append failed.
     pub(super) fn on_record_written(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         let Some(activity) = self.activities.get_mut(&record.id) else { return };
         match record.value.as_ref().map(|transaction| transaction.status) {
@@ -177,9 +177,9 @@ impl Transactions {
         activity
     }
 
-    /// Cleans up after the log rejected a step's records, which means that the step's calls were never sent. Removes
-    /// and returns the held requests, because they may be waiting for those calls. Marker requests need no cleanup,
-    /// because `Timer::Wake` resends them.
+    /// Cleans up after the log has rejected a step's records. The step's calls to other brokers were then never sent.
+    /// Removes and returns the held requests, because they may be waiting for those calls. Marker requests need no
+    /// cleanup, because `Timer::Wake` resends them.
     pub(super) fn forget_calls(&mut self, ctx: &mut EventContext<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;

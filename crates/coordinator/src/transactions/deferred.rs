@@ -18,7 +18,7 @@ use super::{
     Call, DeferredMarkers, EventContext, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions,
 };
 
-/// How long to wait before sending markers again when a topic was deleted during their transaction.
+/// The backoff before resending the markers of a transaction that includes a deleted topic.
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl DeferredMarkers {
@@ -93,8 +93,8 @@ impl Transactions {
         }
     }
 
-    /// Sets a timer that fires immediately if any deferred markers can be written now. Sending them from the current
-    /// step would be unsafe, because a step's calls are dropped if the log rejects the step's records.
+    /// If any deferred markers can be written now, sets a timer that fires immediately and sends them. Markers sent
+    /// while handling the current event could be lost: they are dropped if the log rejects that event's records.
     pub(super) fn schedule_deferred(&self, ctx: &mut EventContext<'_>, id: &Str, stored: &Transaction) {
         if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
             ctx.deadlines.set(ctx.now.monotonic, id, Timer::DeferredMarkers);

@@ -63,9 +63,9 @@ type EventContext<'a> = runtime::EventContext<'a, Transactions>;
 pub enum Timer {
     /// A timeout or retry of a transactional id is due.
     Wake,
-    /// Starts a scan for expired transactional ids, beginning at the id under which the timer was set.
+    /// Starts a scan for expired transactional ids. The timer's key is the first id to scan.
     Expiry,
-    /// Sends the deferred markers of a transactional id.
+    /// Sends a transactional id's markers that were deferred because their topic was deleted (see `deferred`).
     DeferredMarkers,
 }
 

@@ -113,7 +113,8 @@ pub struct Markers {
     /// The partitions with records of the transaction.
     pub partitions: Vec<Partition>,
     pub topic_ids: TopicIds,
-    /// Whether these are [`DeferredMarkers`](super::DeferredMarkers).
+    /// Whether these markers were postponed because their topic was deleted. See
+    /// [`DeferredMarkers`](super::DeferredMarkers).
     pub is_deferred: bool,
     /// Whether the markers' producer epoch is higher than the epoch of the transaction's records (`transaction.version`
     /// 2).

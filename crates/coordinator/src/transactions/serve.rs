@@ -15,7 +15,8 @@ use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Tra
 use crate::Incident;
 use crate::runtime::Origin;
 
-/// A transactional id's state, including the records that the current step has written. `None` if the id is unknown.
+/// A transactional id's state, including the changes made while handling the current event. `None` if the id is
+/// unknown.
 pub(super) type Current = Option<Arc<Transaction>>;
 
 /// A request that has no response yet, with its arrival time.
@@ -152,7 +153,8 @@ impl Transactions {
     /// Writes a transaction's next state. Starts the transaction timeout if the transaction opens, and sends the
     /// markers if it is ending.
     pub(super) fn write(&mut self, ctx: &mut EventContext<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
-        // Deferred markers are kept when the producer id or epoch changes.
+        // Keep the markers that are still unwritten because their topics were deleted, even if the producer id or epoch
+        // changes.
         next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
         next.defer_markers(&self.image);
         self.schedule_deferred(ctx, id, &next);

@@ -41,7 +41,8 @@ fn producer(id: i64, epoch: i16) -> TransactionalProducer {
     TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(epoch) }
 }
 
-/// A transaction with producer id 7 and epoch 3. The previous epoch, 2, is kept until the client has used epoch 3.
+/// A transaction with producer id 7 and epoch 3. It remembers the previous epoch, 2, unless `status` implies that the
+/// client has already used epoch 3.
 fn stored(status: Status) -> Transaction {
     let is_used = matches!(status, Status::Empty | Status::Ongoing);
     let has_partitions = matches!(status, Status::Ongoing | Status::Ending(_));

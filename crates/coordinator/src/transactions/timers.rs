@@ -47,8 +47,8 @@ impl Transactions {
         for held in activity.take_late(now) {
             ctx.reply(held.origin.request, held.request.rejection(ErrorCode::ConcurrentTransactions));
         }
-        // Clear a timeout or marker progress that contradicts the stored status. Such state is left over when the log
-        // rejects a record.
+        // Clear the in-memory timeout and marker progress if they do not match the stored status. They can be left over
+        // after the log has rejected a record.
         if status != Some(Status::Ongoing) {
             activity.times_out_at = None;
         }
@@ -67,8 +67,8 @@ impl Transactions {
                     partitions: open.partitions.len(),
                 });
                 self.activity(id).times_out_at = Some(now + RETRY);
-                // Keep the producer as `previous`, so that the client can recover by aborting and starting a new
-                // transaction.
+                // Store the fenced producer id and epoch as `previous`, so that the client can recover by aborting and
+                // starting a new transaction.
                 self.write(ctx, id, &mut current, open.fenced(Some(open.producer), ctx.now.wall));
                 self.resume(ctx, id, &mut current);
             }
@@ -116,7 +116,7 @@ fn schedule_expiry(ctx: &mut EventContext<'_>, unfinished: Option<Str>) {
 }
 
 /// Returns the time until a loaded transaction times out, but at least `GRACE`. The remaining time is capped at the
-/// transaction timeout, because `started_ms` comes from the previous coordinator's clock.
+/// transaction timeout, because `started_ms` comes from the previous coordinator's clock, which may have been ahead.
 fn time_left(stored: &Transaction, ctx: &EventContext<'_>) -> Duration {
     let timeout = i64::from(stored.timeout_ms.max(0));
     let left = stored.started_ms.saturating_add(timeout).saturating_sub(ctx.now.wall.0).clamp(0, timeout);

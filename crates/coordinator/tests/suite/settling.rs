@@ -87,7 +87,7 @@ impl Group {
         self.actions.push(Reverse((at, index, action)));
     }
 
-    /// Runs the simulation until no partition has got a new owner for `QUIET_MS`. `changed` is the time of the last
+    /// Runs the simulation until no partition has changed owner for `QUIET_MS`. `changed` is the time of the last
     /// membership change.
     fn settle(&mut self, changed: u64) -> Cost {
         self.cost = Cost::default();

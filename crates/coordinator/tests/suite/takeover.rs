@@ -80,7 +80,8 @@ fn transactions_have_no_tags_where_kafka_could_not_read_them() {
 fn streams_members_get_kafkas_state_numbers_only_where_no_earlier_release_can_read_them() {
     let mut upgraded = MetadataImage::default();
     upgraded.features.insert(RAFTSMAN_METADATA_VERSION.into(), 1);
-    // The codes of the member states stable, unreleased, unrevoked and stable: in our earlier releases, and in Kafka.
+    // The member states written below are: stable, unreleased tasks, unrevoked tasks, stable. Earlier Raftsman releases
+    // and Kafka use different codes for these states.
     let (earlier, kafkas) = ([0, 2, 1, 0], [1, 3, 2, 1]);
     for (image, expected) in [(MetadataImage::default(), earlier), (upgraded, kafkas), (taken_from(KAFKA_4_2), kafkas)]
     {

@@ -90,7 +90,7 @@ impl Scripted for Groups {
         }
     }
 
-    /// Uses the newest version of each API that needs no further fields.
+    /// Returns the line's request and its API version. The version is the newest one that needs no additional fields.
     fn request(line: &Line) -> Option<(i16, Request)> {
         Some((if line.verb == "sync" { 4 } else { 5 }, line.request()?))
     }

@@ -66,8 +66,8 @@ impl RenamedFiles {
     }
 
     /// Undoes the renames after `error` and returns `error`. If undoing fails, the returned error is permanent instead
-    /// of transient. Undoing can fail because the delayed removal of an earlier segment with the same `.deleted` name
-    /// may have removed a renamed file.
+    /// of transient. Undoing can fail if a renamed file is gone: the delayed removal of an earlier segment goes by file
+    /// name, and that segment may have had the same `.deleted` name.
     pub(crate) fn undo(&self, storage: &LogStorage, error: StorageError) -> StorageError {
         let undone = self.0.iter().rev().try_for_each(|(from, to)| storage.fs.rename(to, from));
         if undone.is_ok() { error } else { error.into_permanent() }
@@ -178,8 +178,8 @@ impl<'a> CleanedWriter<'a> {
     /// Writes the remaining batches and the index files, and syncs all files.
     pub(super) fn finish(mut self) -> Result<Segment, StorageError> {
         self.write_buffer()?;
-        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
-        // `.cleaned` files yet: after an error they are removed and the log is unchanged.
+        // `context` makes a full disk a transient error, unlike `sync_context`. That is safe, because nothing relies on
+        // the `.cleaned` files yet: after an error they are removed and the log is unchanged.
         self.file.sync_data().context("write out", &self.path)?;
         let base_offset = self.segment.base_offset;
         let files = CleanedFiles { storage: self.storage, base_offset };
@@ -220,8 +220,8 @@ mod tests {
     use crate::fs::FileSystem;
     use crate::sim::MemoryFs;
 
-    /// The delayed removal of `.deleted` files goes by file name, so it can remove a file between a rename and its
-    /// undo.
+    /// `.deleted` files are removed by name after a delay. A file may therefore disappear after it was renamed to
+    /// `.deleted` and before that rename is undone.
     #[test]
     fn undo_does_not_restore_a_removed_file() {
         for gone in [None, Some("log"), Some("index")] {

@@ -24,7 +24,7 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
-/// A compaction leaves the free disk space divided by this number unused, for checkpoints and metadata.
+/// Compaction leaves one part in this many of the free disk space for checkpoints and metadata.
 const FREE_SPACE_RESERVE_DIVISOR: u64 = 8;
 
 /// Throttles a compaction and can stop it.
@@ -71,7 +71,7 @@ pub struct Compaction {
     pub(crate) deletions_kept_from: Offset,
     /// The segments below the plan's end offset, ordered by base offset.
     pub(crate) sources: Vec<SourceSegment>,
-    /// The aborted transactions that begin below `plan.upto` and whose abort marker is at or after it.
+    /// The aborted transactions that begin below `plan.upto` and whose abort marker is at or after `plan.upto`.
     pub(crate) aborted_later: Vec<AbortedTransaction>,
     pub(crate) keys: Option<KeyOffsets>,
     pub(crate) end: Offset,

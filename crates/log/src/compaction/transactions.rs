@@ -5,8 +5,8 @@ use raftsman_types::{Offset, ProducerId};
 
 use crate::index::AbortedTransaction;
 
-/// Tracks transactions while compaction scans a log, to find aborted batches and markers whose transaction has no data
-/// left. Every tracked transaction has ended, because compaction stays below the last stable offset.
+/// Tracks transactions while compaction scans a log. It finds aborted batches, and it finds markers whose transaction
+/// has no data left. Every tracked transaction has ended, because compaction stays below the last stable offset.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CleanedTransactions {
     /// Aborted transactions that the scan has not reached yet, ordered by first offset.

@@ -126,8 +126,8 @@ impl LogDirectory {
         self.read_offsets(COMPACTED_OFFSETS)
     }
 
-    /// Writes the `Log::compacted_upto` of every log. Call this before `Log::on_recovery_point_checkpointed`. Otherwise
-    /// a stale entry could make records that were appended after a truncation look compacted.
+    /// Writes the offset up to which each log is compacted. Call this before `Log::on_recovery_point_checkpointed`.
+    /// Otherwise, if a log was truncated, its stale entry could make newly appended records look compacted.
     pub fn write_compacted_offsets(&self, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }

@@ -48,9 +48,9 @@ impl LogDirectory {
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
     }
 
-    /// Removes Raftsman's trailer from a replica's producer snapshots. Kafka's cleaner can leave offset gaps between
-    /// segments, and does not rewrite the snapshots. After a later `raftsman takeover`, recovery would mistake a gap
-    /// before a snapshot with the trailer for a lost segment.
+    /// Removes Raftsman's trailer from a replica's producer snapshots, to allow a later `raftsman takeover`. Recovery
+    /// treats an offset gap before a snapshot with the trailer as a lost segment. Kafka's cleaner can leave such gaps
+    /// between segments, and does not rewrite the snapshots.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {

@@ -1,5 +1,5 @@
-//! A checksummed backup of `meta.properties`. The backup reveals corruption after which `meta.properties` still parses,
-//! and gives the operator the content to restore.
+//! A checksummed backup of `meta.properties`. The backup reveals corruption even if the corrupt file still parses, and
+//! gives the operator the content to restore.
 //!
 //! `meta.properties` is never restored automatically, because operators also edit and remove it on purpose.
 

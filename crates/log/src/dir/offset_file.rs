@@ -30,8 +30,8 @@ pub(super) type Offsets = BTreeMap<TopicPartition, Offset>;
 const MIN_SAVED_BYTES: usize = 4096;
 /// The special offset in a change log line that means that the partition's entry is removed.
 const REMOVED: Offset = -1;
-/// The fake topic and partition that identify the checksum line. The checksum is stored in the line's offset field as a
-/// negative number, because Raftsman 0.2.0 would preserve an entry with a positive recovery point.
+/// The fake topic and partition that identify the checksum line. The line's offset field holds the checksum as a
+/// negative number. Raftsman 0.2.0 would take a positive number for a recovery point and keep the line.
 const CHECKSUM_PREFIX: &str = "__checksum -1 ";
 
 fn checksum_line(lines: &[impl AsRef<str>]) -> String {
@@ -238,8 +238,8 @@ impl OffsetFile {
 
     fn rewrite(&mut self, fs: &dyn FileSystem) -> Result<WrittenFile, StorageError> {
         if self.change_bytes == 0 {
-            // Remove an outdated change log before the rewrite. Its changes would become valid again if the new
-            // checkpoint file had the same content, and so the same checksum, as an earlier one.
+            // Remove an outdated change log before the rewrite. Its changes are tied to an earlier checkpoint file's
+            // checksum, so they would become valid again if the new file had the same content.
             self.remove_change_log(fs)?;
         }
         let text = format_offsets(self.offsets.iter().map(|(name, offset)| format_entry(name, *offset)).collect());

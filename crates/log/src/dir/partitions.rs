@@ -88,8 +88,8 @@ impl LogDirectory {
         self.path.join(format!("{topic}-{partition}"))
     }
 
-    /// Checks that a [partition's path](Self::partition_path) does not lead to the directory of a topic
-    /// whose name differs only in case.
+    /// Checks that a [partition's path](Self::partition_path) does not resolve to another topic's directory. On a
+    /// case-insensitive file system, that happens if two topic names differ only in case.
     ///
     /// # Errors
     /// `CaseConflict`, or an I/O error.

@@ -56,9 +56,9 @@ impl LogDirectory {
         Ok(replayed)
     }
 
-    /// Saves the journal entries of `unmatched` partitions to separate files if the partition's directory may have been
-    /// lost. A replica counts as lost if the recovery point checkpoint still lists it, because the broker removes that
-    /// entry when it deletes or moves a replica.
+    /// Saves the journal entries of an `unmatched` partition to a separate file if its replica directory may have been
+    /// lost. A missing replica counts as lost if the recovery point checkpoint still lists it. A deleted or moved
+    /// replica would no longer be listed there.
     fn save_unmatched(
         &self,
         content: &JournalContent,

@@ -56,7 +56,7 @@ pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
     Ok(replicas)
 }
 
-/// The result of a dry run that converts replicas' legacy messages (from before Kafka 0.11).
+/// The result of a dry run of converting legacy messages (from before Kafka 0.11) in replicas to the current format.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConversionForecast {
     /// The size of the segments that begin with a legacy message.
@@ -71,8 +71,8 @@ impl ConversionForecast {
     /// Adds a replica to the forecast by converting its legacy messages in memory. A segment that does not begin with a
     /// legacy message is skipped.
     pub fn add(&mut self, replica: &Path) -> io::Result<()> {
-        // Report an invalid segment tail only once another segment follows. In the last segment, an invalid tail may be
-        // just a torn write.
+        // An invalid segment tail is reported only if another segment follows. In the last segment, it may be just a
+        // torn write.
         let mut bad_end = None;
         visit_segments(replica, 0, |scanner, path, length| {
             self.problems.extend(bad_end.take());

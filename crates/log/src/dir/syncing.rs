@@ -8,8 +8,8 @@ use std::thread;
 use super::LogDirectory;
 use crate::flush::FlushTicket;
 
-/// Up to this many logs are synced file by file. More logs are synced with one `syncfs` of the whole volume, which is
-/// then faster even though it also waits for the writes of other programs (see `docs/performance.md`).
+/// Up to this many logs are synced file by file. For more logs, one `syncfs` of the whole volume is faster, even though
+/// it also waits for the writes of other programs (see `docs/performance.md`).
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {
@@ -53,7 +53,7 @@ impl LogDirectory {
         }
     }
 
-    /// Syncs the tickets of many logs in this directory. Afterwards, pass each ticket to `Log::complete_flush`.
+    /// Syncs the flush tickets of many logs in this directory. Afterwards, pass each ticket to `Log::complete_flush`.
     ///
     /// # Errors
     /// The error of the first ticket that failed. Each ticket also stores its own result.
@@ -62,8 +62,8 @@ impl LogDirectory {
         tickets.iter().try_for_each(|ticket| ticket.sync())
     }
 
-    /// Syncs all tickets with one volume sync, and falls back to syncing each log's files. The fallback misses no
-    /// write-back error, because the file handles were opened before the writes.
+    /// Syncs all tickets with one volume sync. If that fails or is unsupported, syncs each log's files instead. These
+    /// syncs still report every write-back error, because the files were opened before they were written.
     fn sync_together(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         let written: Vec<&FlushTicket> = tickets.iter().copied().filter(|ticket| ticket.write_out()).collect();
         if written.is_empty() {

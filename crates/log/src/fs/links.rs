@@ -1,5 +1,5 @@
-//! Symbolic links are followed, as in Kafka. The target of a dangling link may be on a disk that is
-//! not mounted, so such a link is an error and never a missing file.
+//! Symbolic links are followed, as in Kafka. A dangling link is reported as an error, never as a missing file, because
+//! its target may be on a disk that is not mounted.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

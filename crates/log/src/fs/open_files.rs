@@ -9,7 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use super::{File, FileSystem, OpenMode, Volume};
 use crate::error::{IoContext, StorageError};
 
-/// The number of least recently used files that eviction searches for a file that it can close without an fsync.
+/// Eviction prefers a file that it can close without an fsync. It looks for one among this many least recently used
+/// files.
 const MAX_CANDIDATES: usize = 32;
 /// The number of file descriptors held in reserve. They are released when the process reaches its open file limit, so
 /// that an operation in progress can finish.
@@ -121,7 +122,7 @@ impl OpenFiles {
         self.spares().len() < SPARES
     }
 
-    /// Holds a handle's file descriptor in reserve, until `free_one` needs it.
+    /// Keeps `spare` open only to reserve its file descriptor. `free_one` closes it when a descriptor is needed.
     pub(crate) fn add_spare(&self, spare: Arc<dyn Volume>) {
         self.spares().push(spare);
     }
@@ -196,7 +197,7 @@ impl FileSlot {
     }
 
     fn lock(&self) -> MutexGuard<'_, FileState> {
-        // Poisoning is harmless: the fields are set only after the operation that they describe.
+        // Poisoning is harmless: each field is updated only after its file operation has finished.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -230,8 +231,8 @@ impl FileSlot {
     }
 
     fn note_unsynced(&self, is_unsynced: bool) {
-        // Fast path: the flag usually has this value already. Skipping the swap does not race with `close_if_idle`
-        // clearing the flag, because a caller that sets the flag holds the file handle, so the file is not idle.
+        // Fast path: the flag usually has this value already. `close_if_idle` cannot clear the flag concurrently: a
+        // caller that sets the flag holds the file handle, so the file is not idle.
         if self.is_unsynced.load(Ordering::Relaxed) == is_unsynced {
             return;
         }

@@ -27,9 +27,9 @@ pub struct RealFs {
     zero_copy: Arc<ZeroCopy>,
 }
 
-/// The minimum size of a write that uses `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If
-/// `caches_writes` is set, a write of this size stays cached instead, and its write-back starts immediately. Smaller
-/// writes are ordinary buffered writes, because an immediate write-back would write the same page to disk repeatedly.
+/// Writes of at least this size use `RWF_DONTCACHE`, which avoids the cost of growing the page cache. If
+/// `caches_writes` is set, they stay cached instead, and their write-back starts immediately. Smaller writes are
+/// ordinary buffered writes, because an immediate write-back would write the same page to disk repeatedly.
 const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// The assumed page size, used to keep the last, partly filled page of a write in the page cache. On systems with
 /// larger pages, that page is written to disk twice.

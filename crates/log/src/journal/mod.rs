@@ -31,7 +31,7 @@ use crate::meta_file::set_journal_mark;
 
 /// The initial size of each journal file. A node that writes little never needs more.
 const FIRST_FILE_BYTES: u64 = 1 << 20;
-/// The minimum size of a journal file. A single flush could fill a smaller file.
+/// The minimum size of a journal file. If the file were smaller, a single flush could fill it.
 const MIN_FILE_BYTES: u64 = 32 << 10;
 /// The factor by which the files grow when the active file is nearly full.
 const GROWTH: u64 = 8;
@@ -192,7 +192,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Returns whether the active file is full or nearly full, so [`Journal::turn`] should be called soon.
+    /// Returns whether the active file is full or nearly full. If so, call [`Journal::turn`] soon to switch files.
     pub fn is_crowded(&self) -> bool {
         lock(&self.queue).is_crowded()
     }

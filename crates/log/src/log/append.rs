@@ -131,8 +131,8 @@ impl Log {
     }
 
     /// Resets an empty log to the lower `start_offset`, so that it can accept a batch that begins before its log start
-    /// offset. The producer state is preserved even after an error, because a reset that failed may still have taken
-    /// effect, and the caller's retry would not restore that state.
+    /// offset. Preserves the producer state, even after an error. A failed reset may already have cleared that state,
+    /// and the caller's retry would not restore it.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.clone();
         let begun = self.reset_to(start_offset).map_err(|error| match error {
@@ -147,8 +147,8 @@ impl Log {
         begun
     }
 
-    /// Returns whether the log is empty and starts within the first batch. DeleteRecords can move the leader's log
-    /// start into a batch, but the leader always sends whole batches.
+    /// Returns whether the log is empty and its start offset falls inside the first batch of `checked`. DeleteRecords
+    /// can move the leader's log start into a batch, but the leader always sends whole batches.
     fn begins_before_empty_log(&self, checked: &CheckedBatches) -> bool {
         self.log_start_offset == self.log_end_offset
             && checked.headers.first().is_some_and(|first| {
@@ -193,8 +193,8 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Clients never send several batches with producer ids in one append, so this path may be slow. Check each
-        // batch against a copy of the producer state that includes the preceding batches.
+        // Speed does not matter here, because clients never send several batches with producer ids in one append. Check
+        // each batch against a copy of the producer state that includes the preceding batches.
         let mut producers = self.producers.clone();
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {

@@ -37,8 +37,8 @@ impl Log {
         self.compacted_upto = offset.min(self.checkpointed_recovery_point);
     }
 
-    /// Returns the compaction that is due by the topic's settings, if any. The plan leaves out everything from
-    /// `high_watermark` or the last stable offset on, and everything above the checkpointed recovery point.
+    /// Returns the compaction that is due according to the topic's settings, if any. The plan covers only offsets below
+    /// `high_watermark`, the last stable offset and the checkpointed recovery point.
     pub fn compaction_due(&self, high_watermark: Offset, now: WallTime) -> Result<Option<CompactionPlan>, LogError> {
         self.check_online()?;
         if !self.config.compact || self.segments.len() < 2 {
@@ -139,8 +139,8 @@ impl Log {
     pub fn announce_swap(&mut self, group: &CleanedGroup) -> Result<bool, LogError> {
         self.check_online()?;
         let Some(replaced) = self.replaced_by(group) else { return Ok(false) };
-        // Revoke the journal entries of the replaced segments, so that a replay cannot overwrite the compacted segment.
-        // No data is lost, because these segments are below the recovery point.
+        // Invalidate the journal entries of the replaced segments, so that a journal replay cannot overwrite the
+        // compacted segment. No data is lost, because these segments are below the recovery point.
         self.forget_journalled(self.segments[replaced.end].base_offset)?;
         let files = CleanedFiles { storage: &self.storage, base_offset: group.base_offset };
         let renamed = files.rename(".cleaned", ".swap");
@@ -150,9 +150,9 @@ impl Log {
         Ok(renamed.last().is_some_and(|path| path.to_string_lossy().ends_with(".log.swap")))
     }
 
-    /// Replaces the original segments with the compacted segment, after [`Log::announce_swap`]. The original files are
-    /// renamed to `.deleted`, and the next flush makes the renames durable. Returns false if the log has changed so
-    /// that the compacted segment is stale.
+    /// Replaces the original segments with the compacted segment. Call it after [`Log::announce_swap`]. The original
+    /// files are renamed to `.deleted`, and the next flush makes the renames durable. Returns false if a change to the
+    /// log has made the compacted segment stale.
     ///
     /// # Errors
     /// As for [`Log::announce_swap`].
@@ -178,7 +178,7 @@ impl Log {
         Ok(true)
     }
 
-    /// Records that all groups of a compaction were swapped in.
+    /// Records that a compaction has replaced all the segments that it compacted.
     pub fn on_compaction_finished(&mut self, compaction: &Compaction) {
         if compaction.generation == self.compaction_generation() {
             self.compacted_upto = self.compacted_upto.max(compaction.end()).min(self.checkpointed_recovery_point);

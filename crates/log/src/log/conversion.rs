@@ -223,8 +223,8 @@ impl<'a> ConvertedFiles<'a> {
         self.write_buffer()?;
         let path = temporary_path(self.storage, self.base_offset);
         self.storage.fs.set_modified(&path, self.modified).context("set the time of", &path)?;
-        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
-        // temporary file yet.
+        // A full disk can be a transient error here, because nothing relies on the temporary file yet. So use `context`
+        // instead of `sync_context`.
         self.file.sync_data().context("write out", &path)?;
         self.finished.push(self.base_offset);
         Ok(())

@@ -68,8 +68,8 @@ impl LogOpening {
                 Keeping { corrupt_segments: true, ..keeping },
             );
         }
-        // Mark the corrupt segments as incomplete. The last `load_log` may have missed one: it does not scan a former
-        // active segment once `add_segments` has added a segment after it.
+        // Mark the corrupt segments as incomplete. The last `load_log` call may have missed the segment that used to be
+        // active, because that segment is no longer scanned once `add_segments` has added a newer one.
         for segment in opened.iter_mut().flat_map(|(log, _)| &mut log.segments) {
             segment.is_incomplete |=
                 corrupt.iter().any(|(base, at)| *base == segment.base_offset && *at < segment.size);
@@ -96,9 +96,9 @@ fn add_segments(
 ) -> Result<bool, StorageError> {
     let lengths = segment_lengths(storage)?;
     let is_last = lengths.last_key_value().is_some_and(|(last, _)| *last == base_offset);
-    // Each roll writes a producer snapshot. If this file ends cleanly at `offset` and a snapshot exists there, a
-    // segment that began at `offset` is lost. If the file itself is missing, `list_segments` has found the indexes of a
-    // lost first segment.
+    // Detect whether a whole segment is lost. Each roll writes a producer snapshot, so if this file ends cleanly at
+    // `offset` and a snapshot exists there, the next segment is lost. If this file itself is missing, the first segment
+    // is lost, and `list_segments` has found only its indexes.
     let is_lost = match lengths.get(&base_offset) {
         Some(length) => *length == position && has_snapshot(storage, offset)?,
         None => true,

@@ -11,7 +11,7 @@ use crate::tail_cache::CacheBudget;
 impl Log {
     /// Enables or disables deferred writes, which are off by default. A deferred append is readable immediately, but
     /// stays in memory until the next flush. The flush writes many appends in one system call, which halves the cost.
-    /// Enable this only if batches are acknowledged no earlier than their flush.
+    /// Enable this only if no batch is acknowledged before it is flushed.
     ///
     /// Without a journal, deferral applies only to appends of at least `LogConfig::defer_from_bytes`, and to those that
     /// follow a deferred one. After deferral is switched off, pending appends are written by the next append or
@@ -20,8 +20,8 @@ impl Log {
         self.defers_writes = allowed;
     }
 
-    /// Sets the broker-wide memory budget for deferred appends. Once the budget is used up, or one log has 8 MiB or
-    /// 1,024 appends deferred, appends are written immediately.
+    /// Sets the broker-wide memory budget for deferred appends. Appends are written immediately once the budget is used
+    /// up, or once their log has deferred 8 MiB or 1,024 appends.
     pub fn set_deferral_budget(&mut self, budget: Arc<CacheBudget>) {
         self.deferral_budget = Some(budget);
     }
@@ -45,8 +45,9 @@ impl Log {
         Ok(())
     }
 
-    /// Returns whether to call [`Log::begin_early_write`] now. That is the case once more than `MAX_JOURNALLED_BYTES`
-    /// were deferred since the last flush or the last true result, so that the next flush cannot use the journal.
+    /// Returns whether to call [`Log::begin_early_write`] now. Returns true once more than `MAX_JOURNALLED_BYTES` have
+    /// been deferred since the last flush, or since this method last returned true. That much data is too large for the
+    /// journal, so the next flush would have to write it to the segment file anyway.
     pub fn request_early_write(&mut self) -> bool {
         self.active().request_write(MAX_JOURNALLED_BYTES)
     }

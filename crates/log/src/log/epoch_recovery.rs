@@ -40,9 +40,9 @@ pub(super) fn restore_epochs(
     Ok(epochs)
 }
 
-/// Rebuilds the leader epochs from the batches. Returns `stored` instead if at most one batch contradicts it, or if the
-/// batches are out of order. Both cases suggest that a batch is corrupt rather than the file, and reading that batch
-/// reports the corruption.
+/// Rebuilds the leader epochs from the batches. Keeps the checkpoint file's epochs (`stored`) if at most one batch
+/// contradicts them, or if the batches are out of order. In both cases the corruption is probably in a batch, not in
+/// the file. It is reported when that batch is read.
 fn rebuild(
     storage: &LogStorage,
     stored: Option<EpochCache>,

@@ -9,8 +9,8 @@ use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
 
 impl Log {
-    /// Returns whether the whole log is durable without the journal, including indexes, snapshots and epochs. A
-    /// truncation by recovery need not be durable: if a power failure undoes it, the next recovery repeats it.
+    /// Returns whether the whole log is durable without the journal, including indexes, snapshots and epochs. This
+    /// ignores a truncation made during recovery, because the next recovery repeats it if a power failure undoes it.
     pub fn is_flushed(&self) -> bool {
         self.synced_offset >= self.log_end_offset
             && self.epoch_version <= self.epoch_version_durable
@@ -123,7 +123,7 @@ impl Log {
         self.last_flush = now;
         match self.begin_flush() {
             Some(ticket) => {
-                // The ticket stores the result, and `complete_flush` returns it below.
+                // The result can be ignored here: the ticket stores it, and `complete_flush` returns it below.
                 let _kept = ticket.sync();
                 self.complete_flush(ticket)
             }

@@ -10,8 +10,7 @@ use crate::flush::FlushTicket;
 use crate::journal::{Journal, JournalCommit};
 
 /// The maximum number of bytes that one flush of a log writes to the journal. A larger flush syncs the segment instead.
-/// Journalled data is written twice, and flushes grow when the disk is overloaded, so this limit also relieves an
-/// overloaded disk.
+/// The limit also relieves an overloaded disk: flushes grow under overload, and then skip the journal's extra write.
 pub(super) const MAX_JOURNALLED_BYTES: u64 = 64 << 10;
 
 /// One log's pending flush in a group commit: either through the shared journal or by an fsync of its own files.
@@ -38,7 +37,7 @@ impl Log {
     }
 
     /// Like [`Log::begin_flush`], but a small amount of new data is made durable through the journal instead of a
-    /// segment fsync. The segment is synced later, by the caller of [`Journal::turn`].
+    /// segment fsync. The segment is synced later, after the journal has switched files ([`Journal::turn`]).
     pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
         if self.offline.is_none() && self.has_only_batches_to_flush() {
             if self.flushed_offset >= self.log_end_offset {
@@ -114,7 +113,8 @@ impl Log {
         Ok(())
     }
 
-    /// Revokes this log's journal entries for the segments with a base offset less than `below`.
+    /// Revokes this log's journal entries for the segments with a base offset less than `below`, so that the entries
+    /// are never replayed.
     pub(super) fn forget_journalled(&mut self, below: Offset) -> Result<(), StorageError> {
         let forgotten = self.journal.as_ref().map_or(Ok(()), |(journal, at)| journal.forget(*at, below));
         self.take_offline_unless_transient(forgotten)

@@ -102,8 +102,8 @@ pub struct Log {
     /// The content of the last removed `recovery-point-cap` file, and the value of `names_changed` at its removal.
     /// Until the directory is synced, a power failure can undo the removal.
     lifted_caps: Option<(Caps, u64)>,
-    /// The recovery point in the directory's checkpoint file, or the truncation point if the log was since truncated
-    /// below it. Compaction does not go past this offset.
+    /// The recovery point in the directory's checkpoint file. A truncation below that point lowers this offset too.
+    /// Compaction does not go past this offset.
     checkpointed_recovery_point: Offset,
     compacted_upto: Offset,
     /// The number of compactions started, used to reject the results of all but the latest one.
@@ -144,9 +144,10 @@ impl Log {
         self.generation
     }
 
-    /// Returns whether the log start offset `checkpointed` would be restored if the power failed now.
-    /// [`Log::restore_log_start_offset`] ignores an offset above the limit in `recovery-point-cap`. That file exists
-    /// from the log's creation or truncation until the first flush after [`Log::on_recovery_point_checkpointed`].
+    /// Returns whether the log start offset `checkpointed` would be restored if the power failed now. It would not be
+    /// if it exceeds the limit in the `recovery-point-cap` file (see [`Log::restore_log_start_offset`]). That file is
+    /// written when the log is created or truncated. Its removal is durable only with the first flush after
+    /// [`Log::on_recovery_point_checkpointed`].
     pub fn accepts_checkpointed_start(&self, checkpointed: Offset) -> bool {
         let may_come_back = self.lifted_caps.filter(|(_, change)| self.names_synced < *change).map(|(caps, _)| caps);
         self.caps.into_iter().chain(may_come_back).all(|caps| checkpointed <= caps.log_start)

@@ -176,7 +176,7 @@ impl Log {
         let files = list_segments(&storage, &entries, recovery_point)?;
         let stored_id = if keeping.topic_id { Some(topic_id) } else { read_topic_id(&*fs, &storage.directory)? };
         if stored_id.is_none() && files.values().all(|length| *length == 0) {
-            // Recreate the log. It has neither a topic id nor records, so a crash came before its first flush.
+            // The log has neither a topic id nor records, so a crash happened before its first flush. Recreate the log.
             return Ok((create(LogStorage::new(fs, storage.directory), topic_id, config, now)?, Recovery::default()));
         }
         let topic_id = adopt_topic_id(&storage, stored_id, topic_id)?;
@@ -318,8 +318,10 @@ impl Log {
 }
 
 /// Creates an empty log. Nothing is synced, because nothing has been acknowledged yet. The first flush syncs the new
-/// directory and its files together with the first batches. `recovery-point-cap` caps the recovery point at 0, because
-/// the checkpoint file may still have an entry for an earlier partition of the same name.
+/// directory and its files together with the first batches.
+///
+/// The checkpoint file may still have an entry for an earlier partition of the same name. This function therefore
+/// writes a `recovery-point-cap` file that limits the recovery point to 0.
 fn create(storage: LogStorage, topic_id: TopicId, config: Arc<LogConfig>, now: WallTime) -> Result<Log, LogError> {
     let directory = Arc::clone(&storage.directory);
     storage.fs.create_directories(&directory).context("create", &directory)?;

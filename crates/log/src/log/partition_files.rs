@@ -60,8 +60,9 @@ pub(super) fn cap_path(storage: &LogStorage) -> PathBuf {
     storage.directory.join(CAP_NAME)
 }
 
-/// Upper bounds on this log's offsets in the checkpoint files, which are stale after the log is created or truncated.
-/// The bounds are stored in `recovery-point-cap` and apply until the next checkpoint.
+/// Upper bounds on this log's checkpointed offsets. After the log is created or truncated, the checkpoint files are
+/// stale and their offsets may be too high. The bounds are stored in `recovery-point-cap` and apply until the next
+/// checkpoint.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Caps {
     /// The highest checkpointed recovery point that is still valid.

@@ -319,8 +319,8 @@ impl Log {
     }
 }
 
-/// Serves the first batches in `offsets` with zero-copy, if possible. Returns the offset and the batch from which the
-/// caller continues by copying, or `None` if the segment has no further batch.
+/// Adds as many of the first batches in `offsets` as possible to `reading` with zero-copy. Returns the next offset and
+/// its batch, where the caller continues with an ordinary read. Returns `None` if the segment has no further batch.
 fn find_first_to_copy(
     storage: &LogStorage,
     segment: &Segment,

@@ -94,8 +94,8 @@ pub(super) struct LoadedSegments {
 
 impl SegmentLoader<'_> {
     /// Loads the segments in `files`, which maps base offsets to file lengths. After a clean shutdown, the log must end
-    /// at its checkpointed recovery point. Otherwise the log or the checkpoint is wrong, and the batches are scanned as
-    /// after a crash.
+    /// at its checkpointed recovery point. If it ends elsewhere, the log or the checkpoint is wrong, and the batches
+    /// are scanned as after a crash.
     pub(super) fn load(&self, files: &BTreeMap<Offset, u64>) -> Result<LoadedSegments, LogError> {
         if !self.clean_shutdown {
             return self.load_all(files);
@@ -299,7 +299,7 @@ impl SegmentLoader<'_> {
         loaded.recovery.scanned_bytes += position;
         loaded.recovery.rebuilt_indexes += 1;
         loaded.log_end_offset = next_offset;
-        // Extra bytes after the last batch do no harm if the next segment continues the offsets.
+        // Invalid bytes after the last batch do no harm if the next segment begins at the next offset.
         let whole = problem.is_none() || next_base == Some(next_offset);
         if let Some(problem) = problem {
             reject_legacy_format(self.storage, &segment.path(self.storage), position)?;
@@ -387,7 +387,8 @@ impl SegmentLoader<'_> {
                         (self.checked)(passed - std::mem::replace(&mut reported, passed));
                     }
                     if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                        // Start at the previous batch's end: batches removed by compaction may have had this epoch.
+                        // Start the epoch at the previous batch's end, because compaction may have removed the epoch's
+                        // first batches.
                         epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
                     }
                     expected = header.next_offset();
@@ -412,8 +413,8 @@ impl SegmentLoader<'_> {
         }
     }
 
-    /// Removes the segments in `overlapping`. Each of them overlaps an earlier segment that another segment correctly
-    /// continues. Normal operation never produces such segments.
+    /// Removes the segments in `overlapping`. Each of them begins inside an earlier segment, and is not needed because
+    /// a third segment begins exactly where the earlier one ends. Normal operation never produces such segments.
     fn remove_overlapping(
         &self,
         loaded: &mut LoadedSegments,

@@ -35,8 +35,8 @@ impl Log {
         self.names_changed += 1;
         // Make the next flush sync the parent directory, so that the rename is durable.
         self.is_new = true;
-        // Count only what `original` has synced as flushed. Until the rename is durable, a crash would make `original`
-        // the current replica again.
+        // Treat records as flushed only if `original` has synced them too. Until the rename is durable, a crash would
+        // make `original` the current replica again.
         self.flushed_offset = self.flushed_offset.min(original.synced_offset);
         // Increment both counters, so that this log rejects flushes and compactions that were started on `original`.
         self.generation = self.generation.max(original.generation) + 1;

@@ -21,7 +21,7 @@ impl Log {
         self.segments.iter().filter(|segment| segment.is_incomplete).map(|segment| segment.base_offset)
     }
 
-    /// Like [`Log::incomplete_segments`], but also returns the segments whose repair an earlier process has begun.
+    /// Like [`Log::incomplete_segments`], but also returns the segments whose repair began before a restart.
     pub fn corrupt_segments(&self) -> impl Iterator<Item = Offset> {
         let corrupt = self.segments.iter().filter(|segment| segment.is_incomplete || segment.is_marked_corrupt);
         corrupt.map(|segment| segment.base_offset)
@@ -128,8 +128,8 @@ impl Log {
         self.take_offline_on_error(swapped)?;
         repair.mark(false);
         if !repair.restores_original() {
-            // Compact the segment again, because the fetched batches may have records that this log had already
-            // removed.
+            // Compact the segment again, because the fetched batches may have records that compaction had already
+            // removed here.
             self.compacted_upto = self.compacted_upto.min(repair.base_offset());
         }
         Ok(true)
@@ -178,7 +178,7 @@ impl Log {
         let batches = bytes::Bytes::from(read.chunks.concat());
         let offsets = match first_base(&batches) {
             Some(base_offset) => base_offset.min(from)..read.next_offset,
-            // No batch was read. Report an empty range that ends at the next batch's base offset, because only the
+            // No batch was read. Report a range without records, and end it at the next batch's base offset. Only the
             // offsets before that batch are known to have no records.
             None => {
                 let next = self.read(from, 1, self.log_end_offset, true)?;

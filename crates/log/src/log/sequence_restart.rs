@@ -1,4 +1,4 @@
-//! Producers that restart their sequence numbers in an undeleted topic.
+//! Handles producers that restart their sequence numbers after a topic was deleted and then restored (undeleted).
 //!
 //! Clients track sequence numbers by topic name, so they restart at 0 if a topic is undeleted under another name. The
 //! log still has their old producer state, and would discard the new batches as duplicates.
@@ -11,8 +11,9 @@ use crate::error::{AppendError, ReadError};
 
 impl Log {
     /// Lets a producer restart at sequence 0 in an undeleted topic. Call this before appending the producer's batch. A
-    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. In that case,
-    /// a batch that reuses sequence numbers counts as a duplicate only if its records match the stored batch.
+    /// restart is allowed only if the producer has not yet written in the current leader epoch, `epoch`. While a
+    /// restart is allowed, a batch that reuses sequence numbers counts as a duplicate only if its records match the
+    /// stored batch.
     ///
     /// # Errors
     /// An I/O error, or `OutOfOrderSequence` if a batch has new records but reuses a sequence number other than 0.

@@ -1,5 +1,4 @@
-//! Finishes or undoes a swap of compacted segments that a crash interrupted, when the log is
-//! opened.
+//! Runs when a log is opened. If a crash interrupted the swap of compacted segments, finishes or undoes that swap.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -41,8 +40,8 @@ pub(super) fn finish_swaps(
     for entry in &entries {
         logs.extend(base_offset_of(&entry.name, ".log").map(|base| (base, entry.length)));
     }
-    // Kafka renames several `.cleaned` segments to `.swap` in one compaction, the newest first. A `.swap` file above a
-    // remaining `.cleaned` file is therefore from an interrupted series of renames, and is discarded.
+    // When a compaction produces several segments, Kafka renames them from `.cleaned` to `.swap`, newest first. If a
+    // `.cleaned` file remains, the renames were interrupted, so discard the `.swap` files at higher offsets.
     let first_unfinished = bases(".log.cleaned").into_iter().min().unwrap_or(Offset::MAX);
     let announced = bases(".log.swap");
     for base_offset in announced.iter().copied().filter(|base| *base < first_unfinished) {

@@ -109,9 +109,9 @@ impl Log {
         largest.filter(|timestamp| *timestamp >= 0)
     }
 
-    /// Prepares a lookup like [`Log::offset_for_timestamp`], which the caller runs without the log's lock. It covers
-    /// the first segment with a timestamp of at least `timestamp`, and is `None` if there is no such segment. Returns a
-    /// [`ColdRead`] instead of blocking on the disk; see [`Log::read_without_waiting`].
+    /// Prepares the search of [`Log::offset_for_timestamp`], so that the caller can run it without the log's lock. The
+    /// lookup covers the first segment with a timestamp of at least `timestamp`, and is `None` if there is no such
+    /// segment. Returns a [`ColdRead`] instead of blocking on the disk; see [`Log::read_without_waiting`].
     ///
     /// # Errors
     /// Corrupt data or an I/O error.

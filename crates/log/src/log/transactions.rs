@@ -108,8 +108,8 @@ impl Log {
 
     /// Returns whether a marker at or after `offset` may have ended the producer's transaction. If so, appending a
     /// delayed batch of that transaction could start a hanging transaction. With `bumps_epoch` (`transaction.version`
-    /// 2), the result is false for a known producer, because the marker bumps the producer epoch and so fences delayed
-    /// batches.
+    /// 2), each marker bumps the producer epoch, which fences delayed batches. The result is then false for any
+    /// producer that the log knows.
     pub fn may_have_ended(&self, producer_id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         self.producers.may_have_ended(producer_id, offset, bumps_epoch)
     }
@@ -255,7 +255,7 @@ impl Log {
         Ok(())
     }
 
-    /// Applies the batches from `from` on to the producer state.
+    /// Replays the batches at or after offset `from` to update the producer state.
     fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
@@ -325,8 +325,8 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        // Write no snapshot if a compaction gap follows the segment. Recovery would take a gap before a Raftsman
-        // snapshot for a lost segment.
+        // Write no snapshot if compaction has left an offset gap after the segment. If a gap is followed by a snapshot
+        // that Raftsman wrote, recovery concludes that a segment was lost.
         if !segment.is_before_gap {
             let seal = segment.transactions.seal(&self.storage, base_offset)?;
             write_snapshot(&self.storage, end, &self.producers, seal)?;
@@ -350,8 +350,8 @@ impl Log {
         Ok(())
     }
 
-    /// Applies the batches of segment `i` from offset `from` on to the producer state. Returns the transactions whose
-    /// abort markers are among those batches.
+    /// Replays the batches of segment `i` at or after offset `from` to update the producer state. Returns the
+    /// transactions whose abort markers are among those batches.
     pub(super) fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);

@@ -36,8 +36,8 @@ impl Log {
             self.take_offline_on_error(producers)?;
             cut_at = self.log_end_offset;
         }
-        // Truncate the epochs at the new log end offset if that is lower, because the removed batch may have begun
-        // below `offset`.
+        // The new log end offset is below `offset` if `offset` was inside a batch. Truncate the epochs at the lower of
+        // the two offsets.
         self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
         // Write the epoch file only if records were removed. After a leader restarts, this method is called for all of
         // its partitions in turn, and most of them lose no records, so a write for each would be wasted.
@@ -62,8 +62,8 @@ impl Log {
         self.write_epochs_or_later()?;
         if self.is_new {
             match self.flush(self.last_flush) {
-                // Ignore a transient error. Only the leader epochs are not durable yet, and the flush of the first
-                // appended records writes them.
+                // Ignore a transient error. Everything but the leader epochs is already durable, and the epochs are
+                // written when the first appended records are flushed.
                 Err(error) if error.is_transient() => {}
                 flushed => {
                     flushed?;
@@ -183,10 +183,10 @@ impl Log {
         self.compacted_upto = self.compacted_upto.min(new_end);
     }
 
-    /// Makes a truncation to `new_end` crash-safe, by first invalidating everything on disk that refers to the batches
-    /// it will remove. This caps the checkpointed recovery point at `new_end` and the checkpointed log start offset at
-    /// `log_start`, and then removes later producer snapshots and unfinished compaction swaps. The log stays usable if
-    /// this call or the truncation fails for lack of disk space.
+    /// Makes a truncation to `new_end` crash-safe. Call it before the truncation, to invalidate everything on disk that
+    /// refers to the batches being removed. It caps the checkpointed recovery point at `new_end` and the checkpointed
+    /// log start offset at `log_start`. It then removes later producer snapshots and unfinished compaction swaps. The
+    /// log stays usable if this call or the truncation fails for lack of disk space.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
         if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
@@ -202,8 +202,8 @@ impl Log {
         if any { self.storage.sync_directory() } else { Ok(()) }
     }
 
-    /// Durably writes `recovery-point-cap`, which caps this log's checkpointed offsets. An existing cap is never
-    /// raised, because the checkpoint files have not been updated since the earlier truncation that set it.
+    /// Durably writes the `recovery-point-cap` file, which holds upper bounds for this log's checkpointed offsets. An
+    /// existing bound is never raised: the checkpoint files still predate the truncation that set that bound.
     fn cap_checkpoints(&mut self, recovery_point: Offset, log_start: Offset) -> Result<(), StorageError> {
         let recovery_point = self.caps.map_or(recovery_point, |earlier| earlier.recovery_point.min(recovery_point));
         let log_start = self.caps.map_or(log_start, |earlier| earlier.log_start.min(log_start));

@@ -37,7 +37,7 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: i64,
     /// When the log received the last batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
-    /// The offset by which producers are ordered for eviction: that of the producer's last data batch, or of its last
+    /// Orders producers for eviction. It is the offset of the producer's last data batch, or of its last transaction
     /// marker if the current epoch has no data. Unlike a time, an offset is the same on every replica.
     pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.

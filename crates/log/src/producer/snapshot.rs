@@ -5,8 +5,8 @@
 //! five in-flight requests after a leader restart. Kafka still reads these files correctly, because it uses the last
 //! entry of each producer id.
 //!
-//! The producers are stored in eviction order, least recently active first. This preserves the rank of a producer
-//! without batches, whose entry has no offset to sort by.
+//! The producers are stored in eviction order, least recently active first. The order could not be rebuilt from the
+//! offsets, because the entry of a producer without batches has no offset.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
@@ -47,7 +47,8 @@ impl TransactionSeal {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ProducerSnapshot {
     pub(crate) producers: ProducerState,
-    /// The length and CRC of the preceding segment's transaction index. `None` in snapshots written by Kafka.
+    /// The length and CRC of the transaction index of the segment that ends at this snapshot. `None` in snapshots
+    /// written by Kafka.
     pub(crate) seal: Option<TransactionSeal>,
 }
 

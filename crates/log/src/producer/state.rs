@@ -13,8 +13,8 @@ pub(crate) struct ProducerState {
     producers: HashMap<ProducerId, ProducerEntry>,
     /// The producers with an open transaction, keyed by the transaction's first offset.
     open: BTreeMap<Offset, ProducerId>,
-    /// The highest transaction marker offset of any expired or evicted producer, or -1 if there is none.
-    /// `may_have_ended` uses it as an upper bound for producers whose state is gone.
+    /// The highest transaction marker offset of any expired or evicted producer, or -1 if there is none. For a producer
+    /// whose state is gone, `may_have_ended` assumes that its last marker may be as late as this offset.
     forgotten_marker: Offset,
     pub(crate) unreplicated: UnreplicatedTransactions,
 }
@@ -59,8 +59,9 @@ impl ProducerState {
         ProducerState { producers, open, forgotten_marker: -1, unreplicated: Default::default() }
     }
 
-    /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. For the
-    /// eviction order, a producer without batches takes the offset of the preceding entry.
+    /// Builds the state from a snapshot, which has one entry per recent batch of each producer, oldest first. Producers
+    /// are evicted in the order of their last offsets. A producer without batches has no such offset, so it uses that
+    /// of the preceding entry.
     pub(crate) fn from_batches(entries: impl Iterator<Item = (ProducerId, ProducerEntry)>) -> ProducerState {
         let mut producers: HashMap<ProducerId, ProducerEntry> = HashMap::new();
         let mut active_at = -1;
@@ -160,8 +161,7 @@ impl ProducerState {
         }
         let expected = match (got == current, entry.last_sequence()) {
             (false, _) => 0,
-            // The log has only a marker of the producer and none of its data, so any sequence may
-            // follow.
+            // The log has a transaction marker from this producer but no data, so any sequence may follow.
             (true, NO_SEQUENCE) => return Ok(SequenceCheck::Next),
             (true, i32::MAX) => 0,
             (true, last) => last + 1,
@@ -278,8 +278,8 @@ impl ProducerState {
     }
 
     /// Forgets producers that were idle for `expiration_ms`, then evicts the least recently active producers in excess
-    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. A
-    /// `seen_at` in the future, such as `NOT_SEEN` after a restart, is set to `now`.
+    /// of `limit`. A producer with an open transaction is kept, because the transaction's marker needs its state. If a
+    /// producer's `seen_at` is in the future (as `NOT_SEEN` is, after a restart), its idle time starts at `now`.
     pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64, limit: usize) {
         let forgotten_marker = &mut self.forgotten_marker;
         self.producers.retain(|_, entry| {

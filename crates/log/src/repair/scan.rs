@@ -28,8 +28,8 @@ pub(crate) struct SegmentBytes<'a> {
     pub(crate) file: Arc<dyn File>,
     pub(crate) length: u64,
     /// The first offset that may not have been flushed. In the unflushed part of a file, a crash can leave stale disk
-    /// blocks that look like batches. A batch found there after corrupt bytes is therefore accepted only if its base
-    /// offset continues the offsets of the corrupt batches.
+    /// blocks that look like batches. A batch found there after corrupt bytes is therefore accepted only if it begins
+    /// at the offset where the corrupt batches end.
     pub(crate) unflushed_from: Offset,
     path: &'a Path,
     /// The segment's offset range. It ends at `Offset::MAX` if the end offset is unknown.

@@ -20,9 +20,9 @@ const BLOCK_BYTES: usize = 256 * 1024;
 /// The transaction state of one segment that is known without reading the segment's batches.
 #[derive(Debug, Default)]
 pub(crate) struct KnownTransactions {
-    /// The producers at the start of the segment.
+    /// The state of the active producers at the start of the segment.
     pub(crate) at_start: Vec<ActiveProducer>,
-    /// The producers at the end of the log.
+    /// The state of the active producers at the end of the log.
     pub(crate) at_end: Vec<ActiveProducer>,
     /// The aborted transactions that overlap with the segment.
     pub(crate) aborted: Vec<AbortedTransaction>,

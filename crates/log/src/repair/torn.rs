@@ -63,12 +63,12 @@ fn has_unwritten_sector(bytes: &[u8], position: u64, offset: Offset) -> bool {
     lacks_first || rest.chunks(SECTOR_BYTES).any(is_zero)
 }
 
-/// Returns whether an invalid batch is corrupt rather than torn. The batch must have its full length, and no valid
-/// batch may follow it. In the active segment, an unexpected offset or leader epoch does not prove corruption, because
-/// a power failure may have reverted the checkpoint files.
+/// Returns whether an invalid batch is corrupt rather than torn. Call this only for a batch that has its full length
+/// and is not followed by a valid batch. In the active segment, an unexpected offset or leader epoch does not prove
+/// corruption, because a power failure may have reverted the checkpoint files.
 fn is_corrupt(batch: &[u8], header: &BatchHeader, position: u64, offset: Offset, is_sealed: bool) -> bool {
-    // Do not take an all-zero last sector for an unwritten one. An intact batch usually ends with a zero byte, which
-    // may be the batch's only byte in that sector.
+    // An all-zero last sector does not mean that the sector was never written. An intact batch usually ends with a zero
+    // byte, which may be the batch's only byte in that sector.
     let last_sector = batch.len().saturating_sub((position as usize + batch.len()) % SECTOR_BYTES);
     let written = if batch[last_sector..].iter().all(|byte| *byte == 0) { last_sector } else { batch.len() };
     if has_unwritten_sector(&batch[..written], position, offset) {

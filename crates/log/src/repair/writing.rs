@@ -85,8 +85,8 @@ impl SegmentRepair {
             file.write_all_at(&last, size).context("write", &path)?;
             size += last.len() as u64;
         }
-        // Use `context` instead of `sync_context`, so that a full disk is a transient error. Nothing relies on the
-        // temporary file yet.
+        // Use `context` instead of `sync_context`, so that a full disk is a transient error. A retry after this failed
+        // sync is safe, because nothing relies on the temporary file yet.
         file.sync_data().context("write out", &path)?;
 
         let mut segment = Segment::unread(storage, start, size, now);

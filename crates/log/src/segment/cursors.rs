@@ -15,8 +15,9 @@ use crate::fs::{File, read_full_at};
 pub(super) struct ReadCursors([AtomicU64; 4]);
 
 impl Segment {
-    /// Returns the batch that begins at `offset`, if an earlier read ended there. For anything unexpected,
-    /// such as a gap or a read error, this returns `None` and leaves the diagnosis to [`Segment::find`].
+    /// Returns the batch that begins at `offset`, if an earlier read ended there. Returns `None` on anything
+    /// unexpected, such as a gap or a read error. The caller then falls back to [`Segment::find`], which reports any
+    /// error.
     pub(crate) fn find_at_cursor(&self, file: &dyn File, offset: Offset) -> Option<FoundBatch> {
         let mut cursors = self.cursors.0.iter().map(|cursor| cursor.load(Ordering::Relaxed));
         let position = u64::from(cursors.find(|cursor| self.is_at(*cursor, offset))? as u32);

@@ -67,8 +67,8 @@ impl Segment {
         self.pending.as_ref().filter(|pending| !pending.is_empty()).map(PendingWrites::due)
     }
 
-    /// Returns whether the deferred appends should be written ahead of the next flush. This is the case if more than
-    /// `bytes` bytes are not durable yet and were appended since this method last returned true.
+    /// Returns whether to write the deferred appends now, ahead of the next flush. Returns true once more than `bytes`
+    /// bytes have accumulated. Only bytes that are not durable, and were appended after the last true result, count.
     pub(crate) fn request_write(&mut self, bytes: u64) -> bool {
         let from = self.durable_size();
         self.pending.as_mut().is_some_and(|pending| pending.request_write(from, bytes))
@@ -82,7 +82,8 @@ impl Segment {
         }
         if let Some(pending) = &mut self.pending {
             pending.written(size);
-            // `pending` is kept while anything is unsynced, because a running flush may share it.
+            // Drop `pending` only once the whole segment is synced. Until then, a running flush may still use the lock
+            // in `pending` that coordinates writes to the file.
             if pending.is_empty() && self.synced_size == self.size {
                 self.pending = None;
             }

@@ -61,8 +61,8 @@ impl Segment {
         Ok(found.filter(|(position, _)| *position < self.size))
     }
 
-    /// Checks whether the offset gap before `found`, the result of looking up `offset`, is due to compaction or to
-    /// corrupt base offsets. Reports corruption only if the offset index disagrees with `found` and the offsets in the
+    /// Checks whether compaction or corrupt base offsets caused the offset gap before `found`. `found` is the result of
+    /// looking up `offset`. Reports corruption only if the offset index disagrees with `found` and the offsets in the
     /// rest of the segment are out of order. If those offsets are in order, the index is wrong and the batches are
     /// valid.
     pub(crate) fn check_gap(
@@ -116,7 +116,7 @@ impl Segment {
         Ok(self.base_offset)
     }
 
-    /// Whether the batch of a time index entry exists and has the entry's timestamp.
+    /// Whether the batch that a time index entry points to exists and has the entry's timestamp.
     pub(super) fn time_entry_fits(
         &self,
         storage: &LogStorage,
@@ -170,8 +170,8 @@ impl Segment {
         Ok(end)
     }
 
-    /// Verifies the CRC of the last batch that ends below `offset`. If that batch's header is corrupt, it may really
-    /// contain `offset`, and a reader would skip its records.
+    /// Verifies the CRC of the last batch that ends below `offset`. With a corrupt header, a batch that contains
+    /// `offset` could appear to end below it, and a reader would skip its records.
     pub(crate) fn check_batch_below(
         &self,
         storage: &LogStorage,

@@ -44,7 +44,7 @@ impl Segment {
         let mut at_start = BatchScanner::new(&*file, &path, 0, size, LOOKUP_BLOCK_BYTES);
         match at_start.header()? {
             Scanned::Batch(first) => segment.first_timestamp = first.max_timestamp,
-            // Report messages of format 0 or 1 at the segment's start, even though v2 batches may follow them.
+            // The segment starts with a message of format 0 or 1. Report that as a problem, even if v2 batches follow.
             Scanned::Bad(problem) if at_start.legacy_message()?.is_some() => {
                 return Ok((segment, WalkEnd { position: 0, problem: Some(problem) }, base_offset));
             }

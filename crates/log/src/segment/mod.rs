@@ -48,14 +48,14 @@ pub(crate) struct Segment {
     pub(crate) synced_size: u64,
     /// The bytes from `synced_size` up to this position are durable in the log directory's journal.
     pub(crate) journalled_size: u64,
-    /// Deferred writes, which the next flush of the file has to write.
+    /// Appended batches that are not in the file yet (deferred writes). The next flush of the file has to write them.
     pending: Option<PendingWrites>,
     /// The segment's `.log` file. It is usually open only while the segment is in use or has unflushed data.
     file: SegmentFile,
     /// Whether writes should stay in the page cache.
     pub(crate) caches_writes: bool,
     cursors: ReadCursors,
-    /// The position up to which pipes or sockets may reference the file's pages.
+    /// Zero-copy reads may have left pipes or sockets referencing the file's cached pages, up to this position.
     pinned_end: AtomicU64,
     offset_index: SparseIndex<OffsetEntry>,
     time_index: SparseIndex<TimeEntry>,
@@ -361,8 +361,8 @@ impl Segment {
             self.max_timestamp = time.timestamp;
             self.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
         }
-        // Rescan the batches to restore `max_timestamp`. The scan starts at the last remaining time index entry, not at
-        // the last offset index entry, because the truncation may have left the time index further behind.
+        // Rescan the batches to restore `max_timestamp`. Start at the last remaining time index entry, because after
+        // the truncation the time index may end earlier than the offset index.
         let from = match self.time_index.last() {
             Some(time) => self.checked_floor_position(storage, base_offset + i64::from(time.relative_offset))?,
             None => 0,
@@ -452,8 +452,8 @@ impl Segment {
         if self.max_timestamp != NO_TIMESTAMP && !self.is_incomplete {
             return Ok(self.max_timestamp);
         }
-        // The modification time is also used for an incomplete segment, because the timestamps after its corrupt batch
-        // are unknown.
+        // A segment with corrupt or missing batches also uses the modification time, because the timestamps after the
+        // corruption are unknown.
         Ok(self.modified(storage)?.max(self.max_timestamp))
     }
 

@@ -22,7 +22,7 @@ pub(crate) struct PendingWrites {
     start: u64,
     pieces: VecDeque<DeferredAppend>,
     bytes: u64,
-    /// The file position up to which a write ahead of the next flush was requested. See `request_write`.
+    /// The end position of the last requested early write, which is a write ahead of the flush. See `request_write`.
     requested: u64,
     write_state: Arc<SharedWriteState>,
     budget: Option<Arc<CacheBudget>>,
@@ -151,8 +151,8 @@ impl PendingWrites {
         granted
     }
 
-    /// Returns whether the deferred appends should be written ahead of the next flush, and if so, updates `requested`.
-    /// This is the case if they end more than `bytes` beyond both the file position `from` and `requested`.
+    /// Returns whether to write the deferred appends now, ahead of the next flush. That is the case if they end more
+    /// than `bytes` past both file positions, `from` and `self.requested`. If so, moves `self.requested` to their end.
     pub(crate) fn request_write(&mut self, from: u64, bytes: u64) -> bool {
         let end = self.start + self.bytes;
         let is_due = end > self.requested.max(from) + bytes;
@@ -247,8 +247,7 @@ impl File for SegmentReader<'_> {
             return self.file.read_at(buffer, offset);
         }
         if let Some(before) = self.start.checked_sub(offset).filter(|before| *before > 0) {
-            // Read the file only up to `start`, because a running flush may have written the bytes after it only
-            // partly.
+            // Read the file only up to `start`. A running flush may still be writing the bytes after that position.
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }

@@ -38,7 +38,8 @@ impl Segment {
         file.mark_verified(position, &[batches.slice(..length)]);
     }
 
-    /// Keeps a truncation at `position` from changing page cache pages that zero-copy fetch responses still reference.
+    /// Call this before truncating at `position`. Protects the cached pages that zero-copy fetch responses still
+    /// reference from being changed by the truncation.
     pub(super) fn protect_pinned(&mut self, storage: &LogStorage, position: u64) -> Result<(), StorageError> {
         if position >= *self.pinned_end.get_mut() {
             return Ok(());
@@ -50,8 +51,9 @@ impl Segment {
             .context("truncate", &self.path(storage))
     }
 
-    /// Closes the file, unless it has enough verified batches for a zero-copy read. Closing such a file would discard
-    /// the record of which batches are verified. The limit on open files may still close it.
+    /// Closes the file, unless enough of its batches are verified to allow a zero-copy read. Such a file stays open,
+    /// because closing it would lose track of which batches are verified. It may still be closed to stay within the
+    /// limit on open files.
     pub(crate) fn close_cold_file(&mut self) {
         let file = self.file.if_open();
         if !file.is_some_and(|file| file.zero_copy().is_some_and(ZeroCopyFile::has_verified_batches)) {

@@ -15,7 +15,7 @@ pub(super) struct FailedWriteBacks {
     reported: u64,
 }
 
-/// How many failed write-backs one handle has reported.
+/// The number of failed write-backs that one file or volume handle has reported.
 #[derive(Debug)]
 pub(super) struct ReportedFailures(AtomicU64);
 
@@ -28,7 +28,7 @@ impl FailedWriteBacks {
         ReportedFailures(AtomicU64::new(self.reported))
     }
 
-    /// Returns an error if there are failures that this handle has not reported.
+    /// Returns an error if there are failures that the handle with the counter `known` has not reported yet.
     pub(super) fn report(&mut self, known: &ReportedFailures) -> io::Result<()> {
         self.reported = self.count;
         if known.0.swap(self.count, Ordering::Relaxed) < self.count { Err(Errno::IO.into()) } else { Ok(()) }

@@ -58,8 +58,8 @@ impl fmt::Display for Denial<'_> {
 }
 
 impl Denial<'_> {
-    /// Returns the command line that grants exactly this permission. Returns `None` if the command
-    /// would read a name as a wildcard, or if a name cannot be logged verbatim.
+    /// Returns the command line that grants exactly this permission. Returns `None` if the command would treat the
+    /// principal or resource name as a wildcard, or if a name cannot be logged verbatim.
     fn command(&self, principal: &str) -> Option<String> {
         let name = self.name.unwrap_or("NAME");
         let is_exact = |text: &str| {

@@ -9,7 +9,7 @@ use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, Remot
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeletedTopic {
     /// The topic's state when it was deleted. A broker that later loses its replica of a partition is removed from that
-    /// partition's [`holders`](PartitionImage::holders).
+    /// partition's leader, ISR and ELR (see [`holders`](PartitionImage::holders)).
     pub topic: Arc<TopicImage>,
     pub settings: Arc<Settings>,
     pub remote_logs: OrdMap<i32, Arc<RemoteLog>>,
@@ -91,7 +91,7 @@ impl MetadataImage {
         state.isr.retain(|id| *id != broker);
         state.elr.retain(|id| *id != broker);
         state.leader = state.leader.filter(|id| *id != broker);
-        // The last known leader is either the dropped broker, or may lack records that the dropped broker had.
+        // Clear the last known leader: it is either `broker` itself, or may lack records that `broker` had.
         state.last_known_leader = None;
     }
 }

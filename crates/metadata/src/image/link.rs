@@ -37,8 +37,8 @@ pub struct MovedOffset {
     pub partition: i32,
     /// The group's last committed offset in the source cluster.
     pub source_offset: Offset,
-    /// True if the group has a later commit in the source cluster. False if the application has moved to this cluster,
-    /// and its offset here is ahead of the source's.
+    /// Why the offsets differ. True if the group has a later commit in the source cluster. False if the application has
+    /// moved to this cluster, and its offset here is ahead of the source's.
     pub is_late: bool,
 }
 
@@ -92,8 +92,8 @@ pub struct Mirror {
     pub complete_at: WallTime,
     /// Whether copying continues if the source removes records or tombstones before they are copied.
     pub accepts_gaps: bool,
-    /// For each partition index, the offset at which copying starts and the offsets of the last rewind. The list is
-    /// empty unless the mirror has a start position or was rewound.
+    /// Each partition's start position and the offsets of its last rewind, by partition index. The list is empty unless
+    /// the mirror has a start position or was rewound.
     pub offsets: Vec<MirrorOffsets>,
     /// The position at which copying ended in each partition. In the state `Adopting` and during a rewind, this is
     /// instead the position at which each partition's log must end.
@@ -114,14 +114,15 @@ pub struct MirrorEnd {
     pub aborted_producers: Vec<i64>,
 }
 
-/// A partition's start position and its last rewind. An offset that does not apply is 0.
+/// The offset at which copying of a partition starts, and the offsets of the partition's last rewind. A rewind
+/// truncates the local log to the records that both clusters share. An offset that does not apply is 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct MirrorOffsets {
     /// The source's records below this offset are not copied.
     pub start: Offset,
-    /// The offset at which the source topic began, if the source topic was once created as a mirror of this topic and
-    /// the link has since been reversed. The source lacks the records below this offset, so this cluster keeps them
-    /// until the source's log start offset passes this offset.
+    /// Applies to a reversed link, whose source topic was originally created as a mirror of this topic. This is the
+    /// offset at which that mirror began. The source never had the records below this offset, so this cluster keeps
+    /// them until the source's log start offset passes it.
     pub source_start: Offset,
     /// A rewind reuses the local log only if the log starts at or below this offset. Otherwise the rewind copies the
     /// whole partition again. A value of -1 always forces a full copy.

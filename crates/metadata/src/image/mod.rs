@@ -51,8 +51,8 @@ pub struct MetadataImage {
     pub controllers: OrdMap<BrokerId, Vec<FeatureRange>>,
     /// All registered brokers, including fenced ones.
     pub brokers: OrdMap<BrokerId, Arc<BrokerRegistration>>,
-    /// The highest known generation of each broker's log directories, used to detect a directory that was restored from
-    /// an older copy.
+    /// The highest known generation of each broker's log directories. A generation is a counter that is stored in the
+    /// directory. A lower value reveals that the directory was restored from an older copy.
     pub generations: OrdMap<BrokerId, Arc<Generations>>,
     pub demotions: OrdMap<BrokerId, Demotion>,
     /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.
@@ -64,7 +64,7 @@ pub struct MetadataImage {
     pub remote_logs: OrdMap<TopicIdPartition, Arc<RemoteLog>>,
     /// The deleted topics that can be undeleted.
     pub deleted_topics: OrdMap<TopicId, Arc<DeletedTopic>>,
-    /// The undeleted topics, each with its partition count when it was undeleted.
+    /// The topics that were restored after a deletion, each with its partition count at the time of the restore.
     pub undeleted: OrdMap<TopicId, i32>,
     /// Permanently deleted topics that still have objects in object storage, with their deletion times.
     pub abandoned_prefixes: OrdMap<TopicId, WallTime>,

@@ -30,7 +30,7 @@ pub struct RemoteLog {
     /// The total size of the uploaded batches.
     pub bytes: u64,
     /// An upper bound of the uploaded records' timestamps, or -1 if nothing is uploaded. For an object whose records
-    /// have no timestamps, the time of its upload is used. [`i64::MAX`] marks an incomplete copy.
+    /// have no timestamps, the time of its upload is used. [`i64::MAX`] marks a backup that is not complete.
     pub max_timestamp: i64,
     /// The name of the manifest that lists the log's objects, or `None` if nothing has been uploaded.
     pub manifest: Option<Arc<str>>,

@@ -73,7 +73,7 @@ impl MetadataImage {
     }
 
     /// Returns a topic setting's value from every layer that sets it. The first value is in effect, and the last is the
-    /// default. The per-broker dynamic layer is that of `broker`.
+    /// default. `broker` selects whose per-broker dynamic settings are used.
     pub fn topic_setting_layers(
         &self,
         topic: &str,
@@ -190,8 +190,8 @@ impl MetadataImage {
     ) -> Result<(), InvalidConfig> {
         self.check_delivery_delay(topic, settings, file)?;
         SchemaValidation::check_together(settings)?;
-        // Brokers that do not support `raftsman.metadata.version` 1 would accept the settings without validating
-        // schemas. Such brokers cannot register once that level is finalized.
+        // Brokers of releases before `raftsman.metadata.version` 1 would accept these settings but not validate
+        // schemas. So require level 1, at which such brokers cannot register.
         if SchemaValidation::of(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
             return Err(InvalidConfig::Conflict(format!(
                 "Brokers of earlier releases do not validate schemas. Upgrade all nodes, then run: kafka-features \

@@ -13,8 +13,8 @@ use raftsman_settings::topic;
 
 use super::layers::{ConfigSource, ResolvedConfig};
 
-/// A conflict between a dynamic retention time in hours or minutes and a retention time with a finer unit in a less
-/// specific configuration layer.
+/// Two retention times that conflict. One is a dynamic value in hours or minutes. The other has a finer unit, but is
+/// set in a less specific configuration layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RetentionConflict {
     pub coarser: ResolvedConfig,

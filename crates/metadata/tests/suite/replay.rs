@@ -106,7 +106,7 @@ fn an_entry_takes_effect_only_on_the_version_on_which_it_was_decided() {
         assert_eq!(image.replay(&entry), EntryOutcome::Stale);
         assert_eq!(image, before);
     }
-    // An activation takes effect on any version, but only if it is the entry's only record.
+    // An `Activate` record is applied whatever the entry's base version, but only if it is the entry's only record.
     let activate = MetadataRecord::Activate { controller: BrokerId(4), epoch: None, time: None };
     let smuggled = MetadataEntry { base_version: 0, records: vec![activate.clone(), topic("late", 9)] };
     assert_eq!(image.replay(&smuggled), EntryOutcome::Stale);

@@ -160,8 +160,8 @@ impl FrameReader {
                 return false;
             }
             if whole == Some(target) && received <= MAX_TRUSTED_BYTES {
-                // Allocate the exact size, because `BytesMut::reserve` may double the capacity. The partition log
-                // copies a produced batch if its buffer has that much unused space.
+                // Allocate the exact size, because `BytesMut::reserve` may double the capacity. With that much unused
+                // space in the buffer, the partition log would copy a produced batch instead of keeping the buffer.
                 let mut exact = BytesMut::with_capacity(target);
                 exact.extend_from_slice(&self.buffer);
                 self.buffer = exact;
@@ -191,9 +191,10 @@ impl FrameReader {
     }
 
     /// Returns the deadline by which the current frame must make progress, so that slow senders do not hold memory.
-    /// `allowance` is the normal timeout. `spent` means that the [`ByteBudget`] is exhausted. If so, and this reader's
-    /// buffer is charged to the budget, the whole frame gets only a third of `allowance`, plus one second per MiB
-    /// received.
+    /// `allowance` is the normal timeout. `spent` means that the [`ByteBudget`] is exhausted.
+    ///
+    /// A stricter limit applies if `spent` is true and this reader's buffer is charged to the budget. The whole frame
+    /// must then arrive within a third of `allowance`, plus one second per MiB received.
     pub(crate) fn deadline(&self, allowance: Duration, spent: bool) -> Option<Instant> {
         let pace = self.pace?;
         if spent && self.holds_budget() {

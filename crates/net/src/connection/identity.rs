@@ -28,8 +28,8 @@ pub(crate) struct Identity {
     pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
     is_rejection_sent: bool,
-    /// Set if the peer connected while this controller was starting and could check only its possibly stale credentials
-    /// from disk.
+    /// Set if the peer connected during this controller's startup, when the controller could authenticate peers only
+    /// against the possibly stale credentials on its disk.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 

@@ -40,8 +40,8 @@ use crate::{CloseReason, NetworkConfig, ResponseBudget};
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
 /// The time for a closing connection to complete earlier requests and write their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
-/// While the request or response memory budget is exhausted, a client that reads none of its pending responses for this
-/// long is disconnected.
+/// How long a client may leave its pending responses unread before it is disconnected. Applies only while the request
+/// or response memory budget is exhausted.
 const STALLED_WHEN_SPENT: Duration = Duration::from_secs(5);
 /// How often a connection with buffered data checks for an exhausted memory budget, which shortens its timeouts.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
@@ -480,8 +480,8 @@ impl Connection {
                 Some(began) => {
                     at_latest(began + allowed + self.reader.first_request_extension(), End::FirstRequest(allowed))
                 }
-                // The client has sent nothing yet. Close it only if over half of `max.connections` are in use, because
-                // clients often connect to every broker long before they send a request.
+                // The client has sent nothing yet. Close the connection only if over half of `max.connections` are in
+                // use, because clients often connect to every broker long before they send a request.
                 None if self.shared.limits.is_crowded() => at_latest(self.opened + allowed, End::Silent(allowed)),
                 None => {}
             }

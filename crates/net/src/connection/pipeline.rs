@@ -64,7 +64,7 @@ impl Pipeline {
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>, mut space: usize) -> bool {
         let mut completed = false;
         // These flags describe the requests before the current slot: whether all are complete, and whether all
-        // incomplete ones have `overlaps` set.
+        // incomplete ones may run concurrently (`overlaps`).
         let mut all_complete = true;
         let mut all_overlap = true;
         for slot in &mut self.slots {

@@ -89,7 +89,7 @@ impl Dialer {
                 Err(_) => return Ok(known),
             }
         };
-        // The wait fails only if the sender was dropped, which happens when the full DNS cache is cleared.
+        // The wait fails only if the sender was dropped, which happens when the DNS cache fills up and is cleared.
         let Name { addresses, error, .. } = found.map_err(io::Error::other)?;
         match error {
             Some(error) if addresses.is_empty() => Err(io::Error::other(format!("{host}: {error}"))),

@@ -83,8 +83,8 @@ impl ControllerLimiter {
         let of_address = self.per_address.count(address, limit)?;
         let permit = match self.for_all.clone().try_acquire_owned() {
             Ok(permit) => permit,
-            // A known address takes a reserved slot only if no other slot is free. The reserve then stays available for
-            // when untrusted clients hold all other slots.
+            // A controller or broker takes a reserved slot only if no other slot is free. This saves the reserved slots
+            // for when untrusted clients hold all the others.
             Err(_) if is_known => self.for_known.clone().try_acquire_owned().ok()?,
             Err(_) => return None,
         };

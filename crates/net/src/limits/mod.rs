@@ -19,12 +19,12 @@ use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
 
-/// The maximum number of broker-reserved connection slots that one IP address may use. It is further capped at half of
-/// all reserved slots. Without this limit, one client could take them all, because it holds a slot until its first
-/// bytes show that it is not a broker.
+/// How many of the connection slots reserved for brokers one IP address may use, but never more than half of them.
+/// Without this limit, one client could take them all: a connection holds its slot until its first bytes show that the
+/// peer is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
-/// The lower bound of [`ConnectionLimits::max_pending_authentications`], which shrinks as the listener fills up.
-/// Without this bound, a few clients that authenticate slowly could delay the connections of brokers.
+/// The lower bound of [`ConnectionLimits::max_pending_authentications`]. That limit shrinks as the listener fills up.
+/// If it became too small, a few clients that authenticate slowly could delay the connections of brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits the number of connections: in total (`max.connections`), per listener, and per address

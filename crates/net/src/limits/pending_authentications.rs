@@ -22,8 +22,8 @@ fn shortest_silent_stay(limit: usize) -> Duration {
 
 /// The connections of a listener that have not completed TLS and authentication. When their number reaches the limit,
 /// the oldest connection is evicted, so that unauthenticated clients cannot lock others out. Silent connections, which
-/// have sent nothing, are evicted first. Their grace period is shorter, because new clients wait in the accept queue
-/// until a slot is free.
+/// have sent nothing, are evicted first. Every connection is safe from eviction for a grace period. That period is
+/// shorter for silent connections, because new clients wait in the accept queue until a slot is free.
 #[derive(Clone, Default)]
 pub(crate) struct PendingAuthentications(Arc<Mutex<PendingSlots>>);
 
@@ -98,8 +98,8 @@ impl PendingAuthentications {
     }
 
     /// Like [`make_space`](PendingAuthentications::make_space), but does not wait for the grace period of connections
-    /// that have begun to authenticate. It may therefore return without a free slot. That wait could keep a connecting
-    /// broker in the accept queue for longer than its connect timeout.
+    /// that have begun to authenticate. Waiting could keep a broker in the accept queue beyond its connect timeout.
+    /// This method may therefore return without a free slot.
     pub(crate) async fn make_space_soon(&self, limit: usize, handshakes: &HandshakeThreads) {
         while !self.displace_silent(limit, Instant::now()) {
             let silent = self.0.lock().silent.len();

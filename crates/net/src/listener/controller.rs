@@ -37,8 +37,8 @@ const GO_AWAY: &[u8; 26] =
 /// The polling interval while a connection's first four bytes are incomplete.
 const REST_OF_FIRST_BYTES: Duration = Duration::from_millis(5);
 
-/// The rejection for connections over the limit. It sends GOAWAY, because a node that probes this controller would
-/// consider the controller dead if it got no response.
+/// The rejection for connections over the limit. It sends GOAWAY, because without a response a probing node would
+/// consider this controller dead.
 const TOO_MANY: Rejection = Rejection {
     response: GO_AWAY,
     log: |_, address| {

@@ -170,7 +170,7 @@ mod tests {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut response = Vec::new();
-        // Ignore a read error. A server that closes before it has read the whole request resets the connection.
+        // Ignore a read error: if the server closes before it has read the whole request, the connection is reset.
         let _read = stream.read_to_end(&mut response).await;
         String::from_utf8(response).unwrap()
     }

@@ -156,7 +156,7 @@ impl Authenticator {
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Rejected), chosen) {
-            // Close without a response, so that the client retries. Clients treat an authentication error as fatal.
+            // Close without a response, so that the client retries. An error response would be fatal to the client.
             (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
                 return Ok(Step::Reject(
                     None,

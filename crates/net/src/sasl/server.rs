@@ -177,8 +177,8 @@ impl SaslServer {
         self.keys.as_ref().and_then(SigningKeys::current).is_some_and(|keys| keys.has_unsupported_curve())
     }
 
-    /// Returns the first enabled mechanism that accepts this user name and password. Concurrent calls take turns, so
-    /// that only one password is hashed at a time.
+    /// Returns the first enabled mechanism that accepts this user name and password. Concurrent calls are serialized,
+    /// so that only one password is hashed at a time.
     async fn mechanism_with(self: Arc<Self>, name: String, password: String) -> Option<Mechanism> {
         let turn = self.salting.clone().acquire_owned().await.ok()?;
         let checked = HTTP_HANDSHAKES.run(async move {

@@ -30,8 +30,8 @@ pub struct Stream {
     transport: Transport,
     /// When an outgoing connection has to re-authenticate.
     pub(crate) renew_session_at: Option<tokio::time::Instant>,
-    /// Set if the peer connected while this controller was starting and could check only its possibly stale credentials
-    /// from disk. Reads fail if those credentials turn out to be stale.
+    /// Set if the peer was authenticated during this controller's startup, against credentials from disk that may be
+    /// stale. Reads fail if those credentials turn out to be stale.
     pub(crate) provisional: Option<ProvisionalAuth>,
 }
 

@@ -240,7 +240,7 @@ fn produce_overlaps_produce_and_everything_else_waits() {
     let requests = [request(b'w', 1), request(b'w', 2), request(b'w', 3), request(b'e', 4), request(b'w', 5)].concat();
     socket.write_all(&requests).unwrap();
     eventually("three waiting requests begin", || net.log.begun.lock().len() == 3);
-    // Give the server time to start requests 4 and 5 by mistake, by making round trips on a second connection.
+    // Requests 4 and 5 must not start yet. Round trips on a second connection give the server time to make that error.
     let mut other = net.connect();
     for id in 50..60 {
         other.write_all(&request(b'e', id)).unwrap();

@@ -66,7 +66,8 @@ fn silent_connections_stay_open_until_slots_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
-    // When the newer connection `begun` times out, `silent` is past the timeout too. `silent` must still be served.
+    // `begun` connects later and sends a partial request. Once it has timed out, the timeout has passed for `silent`
+    // too, but `silent` must still be served.
     let mut begun = net.connect();
     begun.write_all(&request(b'e', 1)[..3]).unwrap();
     assert!(is_closed(&mut begun));

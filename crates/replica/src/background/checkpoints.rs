@@ -12,8 +12,8 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
 
-/// The lowest `raftsman.metadata.version` at which all supported releases can read the `.changes` files (change logs)
-/// of checkpoint files.
+/// From this `raftsman.metadata.version` on, the cluster cannot be downgraded to a release that ignores the change logs
+/// (`.changes` files) of checkpoint files.
 const CHANGE_LOG_LEVEL: i16 = 4;
 
 type Step = fn(&Replicas, &Arc<Directory>, &[Arc<Partition>]) -> Result<(), DirectoryError>;
@@ -69,7 +69,8 @@ fn write_offsets(
     let checkpoints: Vec<_> = here.filter_map(|replica| Some((replica, replica.checkpoint()?))).collect();
     let mut entries: Vec<_> = checkpoints.iter().map(|(replica, it)| (name_of(replica), it.entry())).collect();
     let mut unopened = directory.unopened.lock();
-    // Drop the recovery point of an unopened replica once a new replica with the same name exists.
+    // `unopened` preserves the recovery points of replicas that were not opened. Such an entry is obsolete once a new
+    // replica has the same name.
     for (name, _) in &entries {
         unopened.remove(name);
     }

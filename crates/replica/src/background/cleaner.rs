@@ -104,7 +104,8 @@ impl Cleaner {
         self.state.lock().queue.end(run.partition().at, outcome)
     }
 
-    /// Reserves the next log that is due and not being compacted by another thread, and returns its compaction run.
+    /// Reserves the next log that needs compaction and that no other thread is compacting. Returns the compaction to
+    /// run.
     pub fn choose(&self, inner: &Replicas) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
             let replicas = inner.replicas();

@@ -3,8 +3,8 @@ use std::collections::HashSet;
 use raftsman_log::CompactionError;
 use raftsman_types::{StableSort, TopicIdPartition};
 
-/// The order in which logs are compacted. The cleaner works in rounds: it checks all logs at the start of a round, and
-/// then compacts each log that was due once.
+/// The order in which logs are compacted. The cleaner works in rounds. At the start of a round, it finds the logs that
+/// are due for compaction. Each of these logs is then compacted once.
 #[derive(Debug, Default)]
 pub(crate) struct CompactionQueue {
     /// The logs that remain in this round, in reverse order: the last element is compacted next.
@@ -41,8 +41,9 @@ impl CompactionQueue {
                 self.failed.remove(&at);
                 true
             }
-            // The usual cause is a full disk, and the log is retried in a later round. `insert` returns true on a log's
-            // first failure, so the cleaner skips the backoff: other logs may need less space, or free some.
+            // The usual cause is a full disk. The log is retried in a later round. On a log's first failure, `insert`
+            // returns true, so the cleaner moves on without a backoff. Compacting other logs may need less disk space,
+            // or may free some.
             Err(CompactionError::Storage(_) | CompactionError::Corrupt { .. }) => self.failed.insert(at),
             Err(CompactionError::Stopped(_) | CompactionError::Superseded) => false,
         }

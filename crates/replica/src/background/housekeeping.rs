@@ -27,7 +27,7 @@ pub(crate) struct Housekeeping {
     expiration_at: MonotonicTime,
     /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
     copy_at: Option<MonotonicTime>,
-    /// When the files of the next deleted replica are due for removal. Updated by `remove_retired`.
+    /// When the next deleted replica's files are due for removal. Updated by `remove_retired`.
     removal_at: Option<MonotonicTime>,
     /// The value of `Contact::last_response` when a loss of controller contact was last logged, so that each loss is
     /// logged once. Initially the startup time.

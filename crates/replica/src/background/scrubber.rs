@@ -138,8 +138,8 @@ impl<'a> Pass<'a> {
             };
             attempts = 0;
         }
-        // Check the replica's derived files, such as transaction indexes and snapshots, only if its batches are intact,
-        // because corrupt derived files are rebuilt from the batches.
+        // Check the derived files, such as transaction indexes and snapshots, only if the replica's batches are intact.
+        // A corrupt derived file can be rebuilt only from intact batches.
         match is_intact.then(|| replica.scrub_side_files()) {
             Some(Err(ScrubError::Retry(cause))) => self.skip(replica, &cause),
             _ => ControlFlow::Continue(()),

@@ -37,8 +37,9 @@ impl WriteBehind {
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         let replicas = inner.partitions.read();
-        // Skipping a journalled partition that is not in `replicas` is safe. Either the partition was deleted, or it is
-        // being closed, in which case `journal_pin` keeps the journal's entries until the close has finished.
+        // It is safe to skip a partition that has journal entries but is not in `replicas`. Either the partition was
+        // deleted, or it is being closed. A close holds the `journal_pin` lock, which keeps the journal's entries from
+        // being released.
         turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
         Some(turn)
     }

@@ -21,14 +21,14 @@ pub(crate) struct CorruptReplica {
     pub is_intact: bool,
 }
 
-/// Recovery points that were found at startup in one log directory's checkpoint file, although the replica was opened
-/// in another directory. The `DirectoryId` identifies the directory of the checkpoint file.
+/// The recovery points that a log directory's checkpoint file had at startup for replicas that were opened in a
+/// different directory. The `DirectoryId` identifies the directory of the checkpoint file.
 pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
 pub(crate) struct AbsentReplicas {
-    /// Replicas that are lost although their log directory is online. Either their files are missing although they were
-    /// flushed earlier, or their topic id cannot be read.
+    /// Replicas that are lost although their log directory is online. Either their previously flushed files are
+    /// missing, or their topic id cannot be read.
     pub gone: BTreeSet<TopicPartition>,
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.

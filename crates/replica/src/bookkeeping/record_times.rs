@@ -10,7 +10,8 @@ pub(crate) type Position = (TopicIdPartition, Offset);
 /// How long an unused record timestamp stays cached. This is longer than a typical metrics scrape interval.
 const KEPT: Duration = Duration::from_secs(300);
 
-/// A cache of record timestamps that were read from log files, so that a stalled consumer's lag costs only one lookup.
+/// A cache of record timestamps that were read from log files. While a consumer is stalled, repeated reports of its lag
+/// need only one lookup.
 #[derive(Debug, Default)]
 pub(crate) struct RecordTimes(Mutex<BTreeMap<Position, KnownTime>>);
 

@@ -25,7 +25,8 @@ use crate::publish::address_of;
 /// The time limit for looking up record timestamps in log files during one consumer lag request. It is well below the
 /// timeout that a broker uses when it asks a leader for consumer lag.
 const FILE_LOOKUPS: Duration = Duration::from_millis(200);
-/// The time limit for reading record timestamps from disk after a response, to cache them for the next request.
+/// After a response is sent, missing record timestamps are read from disk and cached for the next request. This is the
+/// time limit for those reads.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// What a consumer has not read yet in a partition.
@@ -147,7 +148,8 @@ impl ReplicaManager {
         };
         let lag = positions.iter().map(|position| position.as_ref().and_then(|(at, offset)| look(at, *offset)));
         let lag = lag.collect();
-        // Disk reads stop after `LATE_LOOKUPS`, so put the positions without an estimate first.
+        // The disk reads have a time limit (`LATE_LOOKUPS`), so put first the positions that do not even have an
+        // estimated timestamp.
         missing.extend(estimated);
         (lag, missing)
     }

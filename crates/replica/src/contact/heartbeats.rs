@@ -166,7 +166,7 @@ impl Contact {
     }
 }
 
-/// Converts a monotonic time to microseconds, for atomics and the wire.
+/// Converts a monotonic time to microseconds, so that it can be stored in an atomic or sent to another broker.
 pub(crate) fn micros(time: MonotonicTime) -> u64 {
     u64::try_from(time.since(MonotonicTime::default()).as_micros()).unwrap_or(u64::MAX)
 }

@@ -63,12 +63,12 @@ pub struct IsrChange {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election (KIP-704).
     pub recovered: bool,
-    /// The last leader epoch in the replica's log. Set only if the request asks for a leader epoch above this one
-    /// instead of a new ISR.
+    /// If set, this is not an ISR change: the sender asks the controller to raise the partition's leader epoch above
+    /// this value, which is the last epoch in the sender's log.
     pub log_epoch: Option<LeaderEpoch>,
     /// A broker with an intact replica, set only if the sender's replica is corrupt. A corrupt leader names the broker
-    /// that should become leader. A corrupt follower names its current leader, which asks the controller to remove the
-    /// follower from the ISR.
+    /// that should become leader. A corrupt follower names its current leader, and thereby asks to be removed from the
+    /// ISR.
     pub intact_replica: Option<BrokerId>,
 }
 

@@ -46,11 +46,11 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub flushes: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
-    /// Held while the broker closes a deleted topic's replicas to keep them for an undelete. While this mutex is held,
-    /// journal space is not released, because the journal may have the only copy of those replicas' last records.
+    /// Held while the broker closes a deleted topic's replicas, which it keeps so that the topic can be undeleted. No
+    /// journal space is released meanwhile, because the journal may have the only copy of their last records.
     pub journal_pin: Mutex<()>,
     pub disk: DiskWatch,
-    /// Whether this directory's disk hangs and a `disk-probe` thread is checking whether another disk still works.
+    /// True while this directory's disk hangs and a `disk-probe` thread checks whether another disk still works.
     pub is_compared: AtomicBool,
     pub generation: Generation,
     /// Whether the next checkpoint has to cover all replicas, because the checkpoint files may have missing or stale
@@ -76,8 +76,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
 
 /// The interval between log lines about too many open files.
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// The lower bound of [`Directory::max_logs_per_flush`], however low the open file limit is. A flush may sync the whole
-/// volume, and this bound spreads that cost over enough logs.
+/// [`Directory::max_logs_per_flush`] is at least this, even with a very low open file limit. A flush may sync the whole
+/// volume, which is too expensive to do for only a few logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
 
 impl<O: DirectoryOwner> Directory<O> {
@@ -164,8 +164,8 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.free_bytes()
     }
 
-    /// Raises and stores the directory's [`Generation`]. If the disk is full, the generation is unchanged
-    /// until the next checkpoint.
+    /// Raises and stores the directory's [`Generation`], the counter that reveals a restore from an older copy. If the
+    /// disk is full, the generation is unchanged until the next checkpoint.
     pub fn advance_generation(self: &Arc<Self>, owner: &O) {
         if !self.is_offline()
             && let Err(error) = self.generation.advance(&self.files)
@@ -271,8 +271,8 @@ impl<O: DirectoryOwner> Directory<O> {
         true
     }
 
-    /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether their
-    /// original paths can be reused.
+    /// Renames the directories of replicas whose topics are not in the metadata, and keeps their files. Returns whether
+    /// the original paths can be reused.
     pub fn set_strays_aside(self: &Arc<Self>, owner: &O, replicas: &[PathBuf]) -> bool {
         self.set_aside(owner, replicas, UNKNOWN_TOPIC)
     }

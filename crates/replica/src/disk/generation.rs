@@ -16,8 +16,8 @@ pub(crate) struct Generation {
     /// The generation that is stored on disk. Only this value is reported to the controller.
     stored: AtomicU64,
     /// The generation to store next. The mutex is held during the write. The value is `None` until the broker has
-    /// registered, because otherwise repeated restarts could raise a stale directory to the generation that the
-    /// controllers have recorded.
+    /// registered. Otherwise repeated restarts could raise a stale directory's generation to the value that the
+    /// controllers have recorded, and the directory would no longer be detected as stale.
     next: Mutex<Option<u64>>,
 }
 
@@ -30,8 +30,8 @@ impl Generation {
         self.stored.load(Ordering::Acquire)
     }
 
-    /// Enables `advance` after a registration. The next generation will exceed `remembered`, which is the generation
-    /// that the controllers have recorded for this directory.
+    /// Called after the broker has registered. Until then, `advance` does nothing. The next generation will exceed
+    /// `remembered`, which is the generation that the controllers have recorded for this directory.
     pub fn begin(&self, remembered: u64) {
         *self.next.lock() = Some(remembered.max(self.stored()).saturating_add(REGISTRATION_STEP));
     }

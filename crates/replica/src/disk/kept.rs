@@ -11,8 +11,8 @@ use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
-    /// The kept replicas. `make_space` holds the mutex while it discards a topic's files, so that a concurrent writer
-    /// waits for the freed space instead of finding the disk full.
+    /// The replicas that are kept for a possible undelete. `make_space` holds the mutex while it discards a topic's
+    /// files, so that a concurrent writer waits for the freed space instead of finding the disk full.
     replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
     /// Replicas that were discarded to free disk space, and have yet to be reported to the controller.
     given_up: Mutex<Vec<TopicIdPartition>>,

@@ -31,6 +31,6 @@ pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
 }
 
 /// The maximum number of times that one read loads missing data into the page cache and retries. A read may need
-/// separate loads for an index entry, a batch header and the batches. A read that exceeds this limit falls back to
-/// blocking I/O, because its data is evidently being evicted again.
+/// separate loads for an index entry, a batch header and the batches. Needing more loads means that the data is evicted
+/// before it can be used, so the read falls back to blocking I/O.
 pub(crate) const MAX_COLD_READS: usize = 6;

@@ -44,8 +44,8 @@ impl Quarantine {
         }
         let path = files.quarantine_path(&quarantined);
         if let Err(error) = create(&path, &quarantined) {
-            // Remove the incomplete entry, unless its kind is `Corrupt`. Only the other kinds are copies whose
-            // originals still exist.
+            // Remove the incomplete entry, unless its kind is `Corrupt`. A `Corrupt` entry holds the original files,
+            // whereas the other kinds hold copies.
             if kind != QuarantineKind::Corrupt
                 && let Err(error) = fs.remove_directory(&path)
             {

@@ -29,7 +29,7 @@ pub(crate) enum SpaceLevel {
 }
 
 /// Reserves a part of a volume for metadata, group offsets, followers that are catching up, and compaction (which needs
-/// some space before it frees more).
+/// temporary space before it frees any).
 ///
 /// Free space is checked again before enough bytes have been written to reach the reserve. Once the reserve is in use,
 /// it is checked before every write, so that writes are accepted again as soon as there is space.
@@ -82,8 +82,8 @@ impl DiskSpace {
         self.set_level(SpaceLevel::Exhausted, directory);
     }
 
-    /// Measures the volume's free space and returns the new level. If the free space cannot be read, returns the
-    /// previous level; a full disk is then detected when a write fails.
+    /// Measures the volume's free space and returns the new `SpaceLevel`. If the free space cannot be read, returns the
+    /// previous level. A full disk is then detected when a write fails.
     ///
     /// If a write of `bytes` would come close to the reserve, first calls `make_space` repeatedly, until there is
     /// enough space or `make_space` returns false.

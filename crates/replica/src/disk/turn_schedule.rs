@@ -5,7 +5,8 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
-/// The longest wait between journal rotations under load. A long wait gives each segment few, large writes.
+/// The longest wait between journal rotations under load. With a long wait, each segment is written less often and in
+/// larger pieces.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
 /// A journal is rotated once it has been idle for this long. The delay is short, so that tools that read segment
 /// files soon see new records.

@@ -33,7 +33,8 @@ impl Writers {
         writers
     }
 
-    /// Applies `num.io.threads`, which includes the flush thread.
+    /// Sets the number of writer threads to `num.io.threads` minus one, because the setting also counts the flush
+    /// thread.
     pub fn resize(&self, io_threads: usize) {
         self.count.store(io_threads.clamp(1, MAX_IO_THREADS) - 1, Ordering::Relaxed);
     }

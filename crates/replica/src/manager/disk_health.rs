@@ -59,7 +59,8 @@ impl ReplicaManager {
         self.inner.stuck_writes.subscribe()
     }
 
-    /// Fails the requests that wait on replicas in directories with a blocked write. Runs at every disk check.
+    /// If a write to a log directory is blocked, fails the requests that wait on the directory's replicas. Runs at
+    /// every disk check.
     fn fail_waiters_of_stuck_writes(&self) {
         let any = self.inner.directories.iter().any(|directory| directory.is_write_stuck());
         if any {
@@ -70,7 +71,7 @@ impl ReplicaManager {
         self.inner.stuck_writes.send_if_modified(|stuck| std::mem::replace(stuck, any) != any);
     }
 
-    /// Takes each directory offline whose disk hangs while another directory's disk works. If all disks hang, the cause
+    /// Takes a directory offline if its disk hangs while another directory's disk works. If all disks hang, the cause
     /// is probably the host, so no directory is taken offline.
     fn fail_hung_directories(&self, now: MonotonicTime) {
         let online = || self.inner.directories.iter().filter(|directory| !directory.is_offline());

@@ -37,8 +37,8 @@ impl ReplicaManager {
     }
 
     /// Whether the metadata names this broker as the partition's leader, but the broker must not serve the partition.
-    /// Either another broker has become leader, or this broker has lost contact with both the controllers and the
-    /// followers that could have been elected.
+    /// This has two possible causes. Another broker may have become leader. Or this broker can reach neither the
+    /// controllers nor the followers that could have been elected in its place.
     pub fn has_lost_leadership(&self, at: TopicIdPartition) -> bool {
         let core = self.core();
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
@@ -68,8 +68,9 @@ impl ReplicaManager {
         core.contact.is_listening(core.now())
     }
 
-    /// Handles a follower's response to a probe. Ends the wait after a process pause (see `is_listening`) once the
-    /// followers have confirmed this broker's leadership of all its partitions.
+    /// Handles a follower's response to a leadership check (a probe). After a process pause, requests wait for these
+    /// responses (see `is_listening`). That wait ends once the followers have confirmed that this broker still leads
+    /// all its partitions.
     pub(crate) fn on_probe_response(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
@@ -81,8 +82,8 @@ impl ReplicaManager {
     }
 
     /// Asks the followers to confirm that this broker still leads the partition. Returns the pending confirmation, or
-    /// `None` if there is nothing to wait for. Await the confirmation before a read that must not return stale state:
-    /// while no controller responds, the leader may have been replaced within the last session.
+    /// `None` if there is nothing to wait for. Await the confirmation before a read that must not return stale state.
+    /// While no controller responds, another broker may have become leader within the last session timeout.
     pub fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<ProofOfLeadership> {
         let core = self.core();
         if core.contact.is_live(core.now()) {

@@ -1,4 +1,4 @@
-//! The gauges that are computed from the replicas' state on request, and access to the counters.
+//! Replica metrics: computes gauges on demand from the replicas' state, and gives access to the counters.
 
 use std::sync::Arc;
 
@@ -27,8 +27,8 @@ impl ReplicaManager {
         self.inner.memory.used_bytes()
     }
 
-    /// Returns the flow control credit, in bytes, that this broker has granted to leaders beyond each replication
-    /// stream's minimum (`ReplicaConfig::credit_bytes`).
+    /// Returns how many bytes of flow control credit this broker has granted to leaders. Excludes the minimum credit
+    /// that every replication stream gets (`ReplicaConfig::credit_bytes`).
     pub fn extra_credit_bytes(&self) -> usize {
         self.inner.core.credit.used_bytes()
     }

@@ -40,8 +40,8 @@ use crate::{
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
-/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered. This timeout
-/// applies even if the request's timeout is shorter, which limits only the wait for the followers.
+/// How long DeleteRecords may wait for the local checkpoint, or for the controller if the topic is tiered. It applies
+/// even if the request's timeout is shorter. The request's timeout limits only the wait for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All replicas on this broker. Clones refer to the same manager.
@@ -70,16 +70,14 @@ pub(crate) struct Replicas {
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
-    /// Held by a checkpoint from listing the replicas until the files are written. An undelete also holds
-    /// this mutex, so that a concurrent checkpoint cannot overwrite the log start offsets that the undelete
-    /// restores.
+    /// A checkpoint holds this mutex while it lists the replicas and writes the files. An undelete also holds the
+    /// mutex, so that a concurrent checkpoint cannot overwrite the log start offsets that the undelete restores.
     pub checkpointing: Mutex<()>,
     pub awaited: AwaitedReplicas,
     pub leaderless: Mutex<LeaderlessLogs>,
     pub stuck_writes: watch::Sender<bool>,
-    /// Whether this broker has kept replicas that outdated metadata assigns to other brokers, because the
-    /// `DeletionGuard` suspends deletion. These replicas are renamed to `*-stray` once deletion is resumed. Changed
-    /// under the `publishing` lock.
+    /// Whether this broker still has replicas that outdated metadata assigns to other brokers. They are kept while the
+    /// `DeletionGuard` suspends deletion, and renamed to `*-stray` afterwards. Changed under the `publishing` lock.
     pub has_retained: AtomicBool,
     pub clean_shutdown_epoch: BrokerEpoch,
     pub drivers: Box<dyn Drivers>,

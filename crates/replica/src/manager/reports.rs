@@ -12,8 +12,8 @@ impl ReplicaManager {
         online.map(|directory| (directory.id, directory.generation.stored())).collect_map()
     }
 
-    /// Raises each log directory's generation, so that earlier backups or snapshots of the directory are detected as
-    /// stale. Blocks on the disks.
+    /// Raises each log directory's generation, a counter stored in the directory. Earlier backups or snapshots then
+    /// have a lower generation, and are detected as stale. Blocks on the disks.
     pub fn advance_generations(&self) {
         self.inner.directories.iter().for_each(|directory| directory.advance_generation(&self.inner.core));
     }
@@ -43,7 +43,7 @@ impl ReplicaManager {
         self.inner.leaderless.lock().has_unsent()
     }
 
-    /// Takes the unsent reports on the logs of leaderless partitions, for the next heartbeat.
+    /// Takes the log reports to send with the next heartbeat. Each describes the local log of a leaderless partition.
     pub fn take_log_reports(&self) -> Vec<LogReport> {
         self.inner.leaderless.lock().take_unsent()
     }

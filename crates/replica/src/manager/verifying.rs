@@ -203,7 +203,7 @@ impl Verified {
     ) -> Result<(), ScrubError> {
         loop {
             // Offsets below the local log start offset are verified in tiered storage. Check for such offsets before
-            // each segment, because retention may overtake a throttled verification.
+            // each segment, because retention may delete local segments faster than they are verified.
             while self.extent.is_tiered && self.next_offset < self.extent.log_start_offset.min(step.compared.end) {
                 self.next_offset = verify_piece(replica, self.next_offset, &mut self.read_bytes, pace)?
                     .min(self.extent.log_start_offset);

@@ -12,7 +12,8 @@ use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
 
 /// The most bytes that one step copies.
 const MAX_STEP_BYTES: usize = 1 << 20;
-/// The future replica is flushed each time it has grown by this much, to shorten the final flush, which delays acks.
+/// The future replica is flushed each time it has grown by this much. This shortens the final flush, during which acks
+/// have to wait.
 const FLUSH_BYTES: usize = 32 << 20;
 /// How long a move pauses when its quota (`replica.alter.log.dirs.io.max.bytes.per.second`) is used up.
 const THROTTLED: Duration = Duration::from_millis(100);
@@ -28,7 +29,7 @@ const OUT_OF_FILES: Duration = Duration::from_secs(1);
 pub(crate) struct DirectoryMove {
     replica: Arc<Partition>,
     copy: Arc<Partition>,
-    /// The index of the copy's directory among the broker's directories.
+    /// The index of the destination among the broker's log directories.
     to: usize,
     stage: MoveStage,
     /// The `LogVersion` of the replica's log when the future replica (`copy`) was last compared with it.
@@ -37,7 +38,7 @@ pub(crate) struct DirectoryMove {
 }
 
 enum MoveStage {
-    /// The copy may differ from the replica's log.
+    /// The copy has to be compared with the replica's log, because the two may have diverged.
     Comparing,
     Copying,
     /// The copy has almost caught up and the controller has recorded its directory, so it can
@@ -160,8 +161,8 @@ impl DirectoryMove {
         self.copy.flush_copy()
     }
 
-    /// Once the future replica has caught up (`wait` is `None`), reports the new directory to the controller. The
-    /// takeover begins when the metadata has the new directory. Until then, copying continues.
+    /// Once the future replica has caught up (`wait` is `None`), reports the new directory to the controller. Copying
+    /// continues until the metadata has the new directory. The future replica can then replace the replica's log.
     fn maybe_begin_takeover(
         &mut self,
         moves: &Moves,

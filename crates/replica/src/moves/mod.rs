@@ -85,7 +85,8 @@ impl Moves {
         self.state.lock().announced.insert(copy.at, copy.directory().id);
     }
 
-    /// Forgets the new log directory that was announced for a replica. Returns whether one had been announced.
+    /// Forgets the target log directory that was reported to the controller for a replica's move. Returns whether one
+    /// had been reported.
     fn retract(&self, at: TopicIdPartition) -> bool {
         self.state.lock().announced.remove(&at).is_some()
     }

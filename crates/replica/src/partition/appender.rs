@@ -72,7 +72,7 @@ impl Appender {
         Ok(ValidBatch { bytes, received_bytes: records.len() })
     }
 
-    /// Counts a batch that the caller has rejected in the topic's `failed_writes` metric.
+    /// Increments the topic's `failed_writes` metric for a batch that the caller has rejected.
     pub fn count_rejection(&self) {
         self.partition.traffic.failed_writes.add(1);
     }

@@ -66,9 +66,9 @@ impl Partition {
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
-        // In an undeleted topic, a transaction that looks open may have ended while the topic was deleted. The
-        // producer's next batch then belongs to a later transaction, and must wait until the old transaction's marker
-        // is written.
+        // If the topic was deleted and then restored (undeleted), a transaction that looks open may have ended in
+        // between. The producer's next batch then belongs to a later transaction, and must wait until the old
+        // transaction's marker is written.
         let is_inherited = |start| state.log.epoch_of(start) != Some(leader_epoch);
         let may_have_ended =
             state.log.transaction_start(id).is_some_and(is_inherited) && self.core.image().is_undeleted(self.at);

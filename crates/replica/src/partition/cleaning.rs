@@ -20,7 +20,7 @@ pub(crate) struct CompactionRun {
 enum CompactionStage {
     Chosen,
     Begun(Box<ActiveCompaction>),
-    /// The keys have been read, and all segment groups that were compacted so far have been swapped into the log.
+    /// The keys have been read, and no swap is pending: every segment group compacted so far is part of the log.
     Swapped(Box<ActiveCompaction>),
     /// A group of segments has been compacted into new files, which are not part of the log yet.
     Written(Box<ActiveCompaction>, CleanedGroup),
@@ -54,8 +54,8 @@ impl CompactionRun {
         &self.partition
     }
 
-    /// Runs the next step of the compaction, and returns whether more steps remain. The log is
-    /// locked only to begin the compaction, to announce a swap and to swap.
+    /// Runs the next step of the compaction, and returns whether more steps remain. The log is locked only to begin the
+    /// compaction, to record a pending segment swap on disk, and to perform the swap.
     ///
     /// # Errors
     /// Any [`CompactionError`] ends the compaction. Unexpected errors have already been logged.

@@ -76,13 +76,13 @@ impl Cleanup<'_> {
         Ok(begun.map(|pass| ActiveCompaction { pass: pass.keeping_deletions_from(replicated_offset), policy }))
     }
 
-    /// Records on disk that `group` is about to replace its original segments. Returns false if the
-    /// cleanup policy or the log has changed, which ends the compaction.
+    /// Records on disk that the compacted segment `group` is about to replace the original segments. Returns false if
+    /// the cleanup policy or the log has changed. The compaction must then end.
     pub fn announce_swap(self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<bool, LogError> {
         Ok(self.allows(compaction) && self.state.log.announce_swap(group)?)
     }
 
-    /// Replaces segments with their compacted group. Returns false in the same cases as
+    /// Replaces the original segments with the compacted segment `group`. Returns false in the same cases as
     /// [`announce_swap`](Self::announce_swap).
     pub fn swap(self, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<bool, LogError> {
         Ok(self.allows(compaction) && self.state.log.swap(group, self.now)?)

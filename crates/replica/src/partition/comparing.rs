@@ -112,9 +112,8 @@ impl Partition {
         state.batches.is_loading = false;
     }
 
-    /// Like `epoch_end_for`, but also compares the follower's last batch with this log. If the
-    /// batches differ although their epochs match, two leaders have used that epoch, so the end of
-    /// the previous epoch is returned.
+    /// Like `epoch_end_for`, but also compares the follower's last batch with this log. If the batches have the same
+    /// epoch but differ, two leaders have used that epoch. In that case, returns the end of the previous epoch.
     pub(super) fn common_epoch_end(
         &self,
         state: &mut ReplicaState,
@@ -122,8 +121,8 @@ impl Partition {
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.epoch_end_for(state, request)?;
-        // Batches are compared only for a subscription in the current leader epoch. Any other
-        // subscription is rejected anyway, and its last batch may have been truncated since.
+        // Batches are compared only for a subscription in the current leader epoch. Any other subscription is rejected
+        // anyway, and the follower's last batch may have been truncated since.
         let agrees =
             request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
         if agrees

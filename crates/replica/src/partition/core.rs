@@ -43,8 +43,8 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub findings: Findings,
-    /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the metrics of
-    /// `findings`, together with corrupt local segments.
+    /// The corrupt objects in tiered storage, keyed by partition and first offset. They are counted in the same metrics
+    /// as the corrupt local segments in `findings`.
     pub object_findings: Findings,
     pub activity: Activity<Partition>,
     pub remote: Option<Arc<Remote>>,
@@ -271,9 +271,9 @@ pub(crate) struct HousekeepingQueue {
 pub(crate) struct HousekeepingWork {
     /// The replicas, mostly leaders, whose `tick` has to be called.
     pub leaders: Vec<Arc<Partition>>,
-    /// Streams to followers that have not been sent the current high watermark, or that wait for replication quota.
+    /// Streams to followers that still have to send the current high watermark, or that wait for replication quota.
     pub send_streams: Vec<Arc<SendStream>>,
-    /// Streams to leaders with throttled subscriptions.
+    /// The streams to leaders that have at least one throttled subscription.
     pub streams: Vec<Arc<FetchStream>>,
     /// Replicas whose new log start offsets have to be checkpointed.
     pub log_starts: Vec<Arc<Partition>>,

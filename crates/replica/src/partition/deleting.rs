@@ -243,8 +243,8 @@ impl Partition {
         Some(state.log_start_event())
     }
 
-    /// Resets the durable log start offset if a truncation or reset of the log has invalidated its
-    /// checkpoint. Returns the event that reports the log start to the follower's state machine.
+    /// Resets the durable log start offset to 0 if its checkpoint is no longer valid, because the log was truncated or
+    /// reset. Returns the event that reports the log start offset to the follower's state machine.
     pub(super) fn recheck_durable_log_start(self: &Arc<Self>, state: &mut ReplicaState) -> FollowerEvent {
         if !state.log.accepts_checkpointed_start(state.durable_log_start) {
             state.durable_log_start = 0;

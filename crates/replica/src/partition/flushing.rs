@@ -98,9 +98,9 @@ impl Partition {
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {
-            // Queue a flush to sync the removal of the `recovery-point-cap` file, which overrode the checkpoint. Until
-            // then, a power failure would restore the file. A future replica is skipped, because `DirectoryMove`
-            // flushes it.
+            // The `recovery-point-cap` file, which overrode the checkpoint, has been removed. Queue a flush to make the
+            // removal durable, because a power failure would otherwise restore the file. Future replicas are flushed by
+            // `DirectoryMove` instead.
             self.queue_flush();
         }
         state.checkpointed_start = start;
@@ -120,8 +120,8 @@ impl Partition {
         }
         match (state.availability == Availability::Online, &state.role) {
             (false, _) => None,
-            // A future replica has no role and bypasses the journal, because a journal rotation looks up only current
-            // replicas.
+            // A future replica (whose role is `Idle`) bypasses the journal. A journal rotation flushes only current
+            // replicas, so it would miss a future replica.
             (true, Role::Idle) => Some((GroupTicket::Files(state.log.begin_flush()?), false)),
             (true, _) => Some((state.log.begin_group_flush()?, state.durability() == Durability::Flushed)),
         }
@@ -200,8 +200,8 @@ impl Partition {
             self.lead(*view);
         }
         if left {
-            // `Delayed` is enough, because a later append has usually queued the flush already, with the urgency that
-            // it needs.
+            // The remaining records need no urgent flush from here. Their append has usually queued a flush already,
+            // with the right urgency.
             self.queue_flush_with(FlushUrgency::Delayed);
         }
         true
@@ -217,8 +217,8 @@ impl Partition {
         }
     }
 
-    /// Schedules the flush for a write. Queues the flush if it is needed now, or else a later check
-    /// if `flush.ms` is set.
+    /// Schedules the flush after a write. If a flush is needed now, queues it. Otherwise, if `flush.ms` is set,
+    /// schedules a later check.
     pub(super) fn flush_in_time(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, ReplicaState>,

@@ -152,7 +152,7 @@ impl Partition {
     }
 
     /// Steps the follower's state machine and carries out its effects, some of which cause further steps. `payload`
-    /// holds the bytes that came with the event: records, or the producer states of a rejection.
+    /// holds the bytes that came with the event: records, or the producer states that the leader sent with a rejection.
     // tidy: long because one match handles every effect of the state machine
     pub(super) fn step_follower(
         self: &Arc<Self>,
@@ -260,7 +260,7 @@ impl Partition {
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
         let end = state.log.log_end_offset();
-        // A truncation at the log end removes only empty epochs, so it is not reported.
+        // A truncation at the log end is not reported, because it removes only leader epochs that have no records.
         if to < end {
             let is_rewound = self.settings.read().mirror.as_ref().is_some_and(|it| it.state.is_rewinding());
             let incident = Incident::Truncated { leader, committed: to < state.high_watermark && !is_rewound };

@@ -41,8 +41,8 @@ impl Partition {
         state.leader_epoch = view.leader_epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() >= view.leader_epoch {
-            // This leader epoch cannot be used, because the log already has it or a later one. Other replicas may have
-            // records of the epoch that this log lacks.
+            // This replica cannot lead in this epoch, because its log already has the epoch or a later one. Other
+            // replicas may have records of that epoch which are missing from this log.
             self.request_higher_epoch(&mut state);
         } else if let Err(error) = self.continue_remote_log(&mut state, view.recovering) {
             self.directory().log_failed(&self.core, &error);
@@ -120,7 +120,7 @@ impl Partition {
         let log_start_offset = state.log.log_start_offset();
         self.lose_earlier_streams(&mut state, request.key);
         let is_online = state.availability == Availability::Online;
-        // The follower's last batch is compared with the leader's. If the leader's batch has to be
+        // Subscribing compares the follower's last batch with the leader's copy of that batch. If that copy has to be
         // loaded from disk first, the subscription is rejected and the follower retries.
         let is_ready = is_online
             && matches!(state.role, Role::Leader(_))
@@ -168,8 +168,9 @@ impl Partition {
         }
     }
 
-    /// Runs the replica's timers: ends an expired `hold_flushes`, repeats a pending request for a higher leader epoch,
-    /// ticks the leader's state machine, and schedules a flush if one is due.
+    /// Runs the replica's timers. Unfreezes the reported flushed offset if a move between log directories has kept it
+    /// frozen for too long. Also repeats a pending request for a higher leader epoch, ticks the leader's state machine,
+    /// and schedules a flush if one is due.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);

@@ -25,9 +25,11 @@ impl Partition {
         Err(AppendError::Invalid { code: ErrorCode::PolicyViolation, message, records: Vec::new() })
     }
 
-    /// Skips a local transaction's marker on a mirror topic: returns a placeholder result, or `None` if the marker
-    /// has to be written. A transaction can include a mirror topic even though the topic rejected its records.
-    /// Writing the marker would shift the mirrored offsets, and an error would keep the transaction open.
+    /// Skips a local transaction's marker on a mirror topic. Returns a placeholder result, or `None` if the marker has
+    /// to be written after all.
+    ///
+    /// Such markers arrive because a transaction can include a mirror topic even though the topic rejected its records.
+    /// Writing the marker would shift the mirrored offsets, and returning an error would keep the transaction open.
     pub(super) fn skip_marker_in_mirror(
         &self,
         state: &ReplicaState,
@@ -214,8 +216,9 @@ impl Partition {
     }
 }
 
-/// Truncates the log to `to`, removing committed records. Compaction may have dropped older values of the removed
-/// records' keys. In that case the whole log is emptied instead, so that it is copied again.
+/// Truncates the log to `to`, removing committed records. If compaction may have run, empties the whole log instead, so
+/// that it is copied again. Truncating would not bring back the older values that compaction dropped in favor of the
+/// removed records.
 fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
     // Treat every closed segment of a compacted topic as compacted, because `compacted_upto` does
     // not reflect an interrupted compaction.

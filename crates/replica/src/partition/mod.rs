@@ -119,7 +119,8 @@ struct ReplicaState {
     is_copied: bool,
     /// Whether this corrupt follower has stopped replicating, so that it can leave the ISR and be replaced.
     is_withdrawn: bool,
-    /// Caps the reported flushed offset while the future replica is about to replace this log.
+    /// Set while a copy in another log directory (the future replica) is about to replace this log. Freezes the flushed
+    /// offset that this replica reports, so that the copy only has to flush up to that offset.
     held_flushes: Option<HeldFlushes>,
     remote: RemoteState,
 }
@@ -140,8 +141,8 @@ struct LeaderRole {
 struct FollowerRole {
     machine: Follower,
     stream: Arc<FetchStream>,
-    /// Whether this log ended within the leader's compacted range when the leader last rejected a subscription. If
-    /// true, discarding this whole log is expected and is not treated as data loss.
+    /// Whether this log's end offset was in the compacted part of the leader's log when the leader last rejected a
+    /// subscription. If so, discarding this whole log is expected and is not treated as data loss.
     is_behind_compaction: bool,
 }
 
@@ -355,16 +356,16 @@ impl Partition {
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
             if state.has_unwritten_records() {
-                // The flush sends the ack, and is repeated until the records are written.
+                // Queue a flush, which sends the ack. The flush is retried until the records are written.
                 self.queue_flush();
             }
             self.write_out(state);
         }
     }
 
-    /// Returns the view that the leader can apply now. Before switching to the durability `Written`, writes the
-    /// buffered records, because in that mode a leader treats its whole log as written. If the write fails, the
-    /// returned view keeps `Flushed`, and `view` is saved in `pending_view`.
+    /// Returns the leadership metadata that can be applied now. With `Durability::Written`, a leader treats its whole
+    /// log as written, so the buffered records are written first. If that write fails, the result keeps
+    /// `Durability::Flushed`, and `view` is saved in `pending_view` for a retry.
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));
@@ -399,8 +400,8 @@ impl Partition {
 }
 
 impl ReplicaState {
-    /// Whether the log should be flushed: acks depend on flushes, the topic's flush settings
-    /// require it, or unflushed logs keep too many files open.
+    /// Whether the log should be flushed. This is the case if acks depend on flushes, if the topic's flush settings
+    /// require it, or if unflushed logs keep too many files open.
     fn wants_flush(&mut self, now: WallTime) -> bool {
         let is_awaited = self.durability() == Durability::Flushed || self.has_unwritten_records();
         is_awaited || self.log.flush_is_due(now) || self.log.wants_files_flushed()

@@ -17,7 +17,8 @@ use crate::settings::TopicSettings;
 
 /// The maximum time for which a replica's reported flushed offset is frozen at the end of a move.
 const MAX_HOLD: Duration = Duration::from_millis(500);
-/// The maximum bytes for the final catch-up of a move, which holds the replica's lock and so blocks appends.
+/// The maximum number of bytes copied in the last step of a move. That step holds the replica's lock, so it blocks
+/// appends.
 const MAX_LAST_BYTES: usize = 4 << 20;
 
 /// The version of a moving replica's log. It changes whenever records that were already copied may
@@ -28,7 +29,8 @@ pub(crate) struct LogVersion {
     swaps: u64,
 }
 
-/// Caps a replica's reported flushed offset at `upto` while its copy replaces the log. The cap expires at `until`.
+/// Freezes a replica's reported flushed offset at `upto`, so that its copy can catch up and replace the log. The offset
+/// may advance again at `until`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct HeldFlushes {
     pub upto: Offset,
@@ -172,7 +174,7 @@ impl Partition {
         }
     }
 
-    /// Unfreezes the reported flushed offset if the hold from `hold_flushes` has expired.
+    /// Lets the reported flushed offset advance again once it has been frozen for [`MAX_HOLD`].
     pub(super) fn check_held_flushes(self: &Arc<Self>, state: &mut ReplicaState) {
         let Some(held) = state.held_flushes else { return };
         if self.core.now() >= held.until {

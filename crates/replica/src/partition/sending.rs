@@ -128,7 +128,7 @@ impl Partition {
     fn limit(&self, leader: &LeaderRole, read: &FollowerRead) -> Result<SendLimit, SendDelay> {
         let now = self.core.now();
         if leader.machine.waits_for(read.key.broker, now) {
-            // Acks depend on this follower, so it is not throttled.
+            // This follower is not throttled, because producers' acknowledgements wait for it.
             return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
         }
         // This follower is catching up. Its traffic may be delayed only while enough replicas are in sync. With too

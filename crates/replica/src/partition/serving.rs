@@ -11,7 +11,7 @@ use crate::{AppendError, FetchError};
 /// How certain a leader is that it still leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Certainty {
-    /// No other broker leads.
+    /// This broker is certain that no other broker leads.
     Sure,
     /// No controller responds, but every follower that could become leader has confirmed within the session timeout
     /// that it still follows this leader. Another broker may have been elected after those confirmations, so clients
@@ -57,14 +57,15 @@ impl Partition {
         if self.certainty(leader) == Certainty::Sure { error } else { FetchError::NotLeaderOrFollower }
     }
 
-    /// Whether the metadata still names this replica as leader, but it must not serve clients any more.
+    /// Whether this replica must stop serving clients, although the metadata still names it as the leader.
     pub fn has_lost_leadership(&self) -> bool {
         let state = self.state.lock();
         matches!(&state.role, Role::Leader(leader) if self.certainty(leader) == Certainty::Lost)
     }
 
     /// Whether requests have to wait for the followers to confirm that this replica was still the leader at `since`.
-    /// That is needed only while no controller responds. False if the replica can serve or reject requests immediately.
+    /// The confirmation is needed only while no controller responds. Returns false if the replica can serve or reject
+    /// requests immediately.
     pub fn awaits_proof(&self, since: MonotonicTime) -> bool {
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return false };

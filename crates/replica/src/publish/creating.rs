@@ -80,8 +80,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Retries the creation of replicas that failed earlier for lack of disk space or file
-    /// descriptors.
+    /// Tries again to create the replicas that could not be created for lack of disk space or file descriptors.
     pub(crate) fn create_pending(&self) {
         if self.inner.pending_replicas.lock().is_empty() {
             return;
@@ -106,7 +105,8 @@ impl ReplicaManager {
         }
         let path = std::slice::from_ref(&replica.path);
         let is_gone = match replica.is_intact {
-            // An unconvertible replica's files may be the only copy of its records, whatever the metadata says.
+            // The files are intact but cannot be converted. Rename them instead of deleting them, because they may be
+            // the only copy of the records, whatever the metadata says.
             true => replica.directory.set_strays_aside(&self.inner.core, path),
             false => self.quarantine_replica(&replica.directory, at, &topic.name, &replica.path),
         };
@@ -117,8 +117,8 @@ impl ReplicaManager {
     }
 
     /// Frees the path of a new replica by renaming a leftover directory that has the same name but another topic id.
-    /// Either that directory's topic was deleted while this broker was down, or its topic id is corrupt. Returns
-    /// whether the path is free.
+    /// Such a directory exists if its topic was deleted while this broker was down, or if its topic id is corrupt.
+    /// Returns whether the path is free.
     pub(super) fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
         if !directory.files.file_system().exists(path).unwrap_or(true) {
             return true;

@@ -9,13 +9,14 @@ use crate::ReplicaManager;
 use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
-    /// Counts and logs ISR changes. Call it before `delta` is applied to the leader replicas, because only until then
-    /// do they know why a follower left the ISR.
+    /// Counts and logs ISR changes. Call it before `delta` is applied to the leader replicas, because applying it makes
+    /// them forget why a follower left the ISR.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let core = &self.inner.core;
         let me = self.inner.core.me();
         // The controller may remove a broker from many ISRs over several metadata entries, and change the broker's
-        // state only in the last entry. So add the cause to the earlier `LeftIsr` incidents that are not logged yet.
+        // state only in the last entry. The cause of the removals is known only then, so add it to the earlier
+        // `LeftIsr` incidents that are still waiting to be logged.
         for broker in delta.brokers.iter().copied().filter(|broker| earlier.is_active(*broker)) {
             if let Some(cause) = cause_in_metadata(broker, earlier, image) {
                 core.incidents.explain_leaving(broker, cause);

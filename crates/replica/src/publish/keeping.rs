@@ -1,8 +1,8 @@
 //! Keeps the replicas of deleted topics, and opens them again when a topic is undeleted.
 //!
 //! For each deleted partition, the metadata lists the brokers that hold all its records. If such a broker has lost the
-//! files, it reports the loss to the controller. If the topic is undeleted before the report arrives, the broker waits
-//! with creating an empty replica until the metadata no longer lists it as a holder.
+//! files, it reports the loss to the controller. The topic may be undeleted before the report arrives. In that case,
+//! the broker creates an empty replica only after the metadata has stopped listing the broker as a holder.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -138,7 +138,7 @@ impl ReplicaManager {
         if !self.free_path(directory, &path, at) {
             return None;
         }
-        // `free_path` does not rename a directory that has no topic id, so that is done here.
+        // A directory without a topic id may still occupy the path, because `free_path` leaves it. Rename it now.
         if exists(&path) && !directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)) {
             return None;
         }
@@ -184,7 +184,7 @@ impl ReplicaManager {
     }
 
     /// Reconciles the replicas kept for undeletion with the image, for `topic` or for all topics. Deletes the replicas
-    /// that can no longer be undeleted. Adds those that the metadata expects, but that are missing, to `files_lost`.
+    /// that can no longer be undeleted. If the metadata expects a replica that is missing, adds it to `files_lost`.
     pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {

@@ -15,7 +15,7 @@ use crate::partition::core::Directory;
 use crate::settings::CurrentImage;
 
 impl ReplicaManager {
-    /// Moves a closed replica's directory into quarantine. Returns whether its path is free.
+    /// Moves a closed replica's directory into quarantine. Returns whether the move succeeded, which frees `path`.
     pub(super) fn quarantine_replica(
         &self,
         directory: &Arc<Directory>,
@@ -72,9 +72,9 @@ impl ReplicaManager {
         Some(partition)
     }
 
-    /// Ends a corrupt follower's withdrawal from replication. If the follower has left the ISR, an empty replica
-    /// replaces it. Otherwise the follower resumes replicating. Returns whether the follower was replaced. Blocks on
-    /// disk I/O.
+    /// Finishes handling a corrupt follower that stopped replicating so that it can be replaced. If the follower has
+    /// left the ISR, an empty replica replaces it. Otherwise the follower resumes replicating. Returns whether the
+    /// follower was replaced. Blocks on disk I/O.
     pub(crate) fn end_withdrawal(&self, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
         let publishing = self.inner.publishing.lock();
         let at = replica.at;

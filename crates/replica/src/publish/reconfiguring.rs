@@ -22,8 +22,7 @@ const OF_ROLES: [&str; 4] = [
 ];
 
 impl ReplicaManager {
-    /// Applies the changed settings, and adds the partitions whose roles have to be applied again
-    /// to `affected`.
+    /// Applies the changed settings. Adds a partition to `affected` if its leader or follower role must be reapplied.
     pub(super) fn reconfigure(
         &self,
         delta: &MetadataDelta,

@@ -30,7 +30,7 @@ impl ReplicaManager {
     }
 
     /// Deletes the given replicas if the image has reassigned them to other brokers. If the metadata is known to be
-    /// outdated, the replicas only become idle, so that a reassignment can bring them back.
+    /// outdated, the replicas are kept but neither lead nor follow, so that they can be reassigned to this broker.
     pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
@@ -56,9 +56,9 @@ impl ReplicaManager {
         self.deletion_guard().is_some_and(DeletionGuard::is_metadata_outdated)
     }
 
-    /// Renames the replicas that `delete_moved` retained while the metadata was outdated. They are not deleted, because
-    /// an unclean election may have chosen an empty leader, which leaves such a replica as the only copy of the
-    /// records. Blocks on disk I/O.
+    /// Renames the directories of the replicas that `delete_moved` kept while the metadata was outdated. Such a replica
+    /// is not deleted, because it may hold the only copy of its records if an unclean election chose an empty leader.
+    /// Blocks on disk I/O.
     pub fn set_retained_aside(&self) {
         let publishing = self.inner.publishing.lock();
         let core = &self.inner.core;
@@ -108,13 +108,13 @@ impl ReplicaManager {
         }
     }
 
-    /// Renames replicas whose topics the metadata does not know. Returns whether their paths are
-    /// free.
+    /// Renames the directories of replicas whose topics are not in the metadata. Returns whether the original paths are
+    /// now free for new replicas.
     pub(super) fn set_strays_aside(&self, strays: Vec<TopicIdPartition>) -> bool {
         self.set_aside(strays, UNKNOWN_TOPIC)
     }
 
-    /// Recreates local followers as empty replicas if they have no record in common with their leaders. The old
+    /// Replaces each local follower that has no record in common with its leader with an empty replica. The old
     /// directories are renamed and kept.
     pub(crate) fn replace_diverged(&self) {
         let diverged = self.inner.core.housekeeping.take_diverged();
@@ -175,9 +175,9 @@ impl ReplicaManager {
         replicas.filter_map(end).collect()
     }
 
-    /// Removes replicas whose topics were deleted, or that were reassigned, while this broker was down. This needs an
-    /// image with the broker's current registration, because an older image may lack recent topics. A replica with an
-    /// unknown topic id is renamed and kept, as in Kafka, because the id may have been corrupted on disk.
+    /// Removes the replicas that were deleted or reassigned while this broker was down. The image must contain the
+    /// broker's current registration, because an older image may lack recent topics. A replica with an unknown topic id
+    /// is renamed and kept, as in Kafka, because the id may have been corrupted on disk.
     pub(super) fn remove_strays(&self, image: &CurrentImage) {
         let core = &self.inner.core;
         let is_renamed = |at: &TopicIdPartition| {

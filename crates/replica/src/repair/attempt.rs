@@ -40,7 +40,8 @@ struct Target {
 struct Sources {
     /// The other brokers whose replicas have no known corruption.
     intact: Vec<BrokerId>,
-    /// Why a replica or object storage could not be read. While set, the missing records are not considered lost.
+    /// Why a replica or object storage could not be read. If set, the missing records are not considered lost, because
+    /// that source may have them.
     unavailable: Option<String>,
     has_handed_over: bool,
 }
@@ -228,8 +229,8 @@ impl Attempt<'_> {
         if !self.may_skip.as_ref().is_some_and(|allowed| allowed.start <= first.start && last.end <= allowed.end) {
             return Err(Obstacle::NoIntactCopy);
         }
-        // Drop the saved repair, so that after a failed swap no later attempt skips records without
-        // a new operator request.
+        // Discard the saved repair progress. If replacing the segment then fails, the next attempt starts over, and
+        // skips records only after a new operator request.
         self.repair = None;
         let partition = Arc::clone(&target.partition);
         let skip = move |repair: &mut SegmentRepair| {

@@ -39,8 +39,9 @@ impl ReplicaManager {
         self.quarantined().map(describe).collect()
     }
 
-    /// Deletes expired quarantine entries. Marks a quarantined replica as redundant once its replacement has committed
-    /// its last batch, so that it may be deleted early if the disk is full. Blocks on disk I/O.
+    /// Deletes expired quarantine entries. Also marks a quarantined replica as redundant once its last batch is
+    /// committed in the replica that replaced it. A redundant replica may be deleted early if the disk is full. Blocks
+    /// on disk I/O.
     pub(crate) fn review_quarantine(&self) {
         let core = &self.inner.core;
         for (directory, mut entry) in self.quarantined() {

@@ -1,5 +1,5 @@
 //! The requests that a corrupt replica sends to the controller. A leader transfers its leadership. A follower that
-//! cannot be repaired in place leaves the ISR, and is then copied again from the leader.
+//! cannot be repaired in place leaves the ISR, and then copies the whole log from the leader again.
 
 use std::sync::Arc;
 use std::time::Duration;

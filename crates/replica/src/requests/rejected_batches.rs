@@ -7,11 +7,11 @@ use raftsman_types::{ErrorCode, ProducerEpoch};
 /// The maximum number of rejections remembered per connection. Each pair of producer and partition has at most one. At
 /// the limit, the oldest rejection is evicted.
 const MAX_PARTITIONS: usize = 1024;
-/// How far a batch's sequence number may be ahead of a rejected batch's, and still be treated as in flight behind it.
-/// The limit has to cover five requests, the most that an idempotent producer keeps in flight.
+/// The maximum distance between the sequence numbers of a rejected batch and a later batch that counts as in flight
+/// with it. The limit has to cover five requests, the most that an idempotent producer keeps in flight.
 const MAX_IN_FLIGHT_RECORDS: i32 = 1 << 24;
 
-/// The batches of idempotent producers that were rejected on one connection with an error that clients retry.
+/// Tracks, for one connection, the batches of idempotent producers that were rejected with a retriable error.
 ///
 /// Clients keep several batches of a partition in flight. Suppose the first is rejected because this broker is not the
 /// leader yet, and the second arrives after it has become leader. The second batch leaves a gap in the sequence

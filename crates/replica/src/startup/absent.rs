@@ -73,8 +73,8 @@ impl ReplicaManager {
             if absent.incomplete.contains(&name) && !has_existed {
                 continue;
             } else if has_existed || absent.gone.contains(&name) || is_taken(&name) || self.is_metadata_outdated() {
-                // Outdated metadata also counts as a loss, because the replica may have existed and been reassigned to
-                // another broker after that metadata was written.
+                // If the metadata is outdated, a missing replica also counts as lost. It may have existed here and been
+                // reassigned to another broker after that metadata was written.
                 if is_counted_on || state.last_known_leader == Some(me) {
                     self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);
@@ -192,8 +192,8 @@ impl ReplicaManager {
         matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
     }
 
-    /// Returns where a missing replica may be. If a log directory has failed and the metadata names none for the
-    /// replica, a replica that was missing at startup is assumed to be in the failed directory.
+    /// Returns where a missing replica may be. A replica is assumed to be in a failed log directory if there is one,
+    /// the replica was missing at startup, and the metadata names no directory for it.
     fn location_of(&self, at: TopicIdPartition, state: &PartitionImage, at_start: bool) -> ReplicaLocation {
         if self.offline_directories() == 0 {
             return ReplicaLocation::Nowhere;

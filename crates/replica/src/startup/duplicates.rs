@@ -26,7 +26,7 @@ enum Candidate {
     Kept(Arc<Directory>, KeptPartition),
 }
 
-/// A duplicate of a replica that was not chosen. It is deleted if `is_redundant`, and otherwise renamed to `-stray`.
+/// A copy that was not chosen. It is deleted if `is_redundant`, and otherwise renamed with the suffix `-stray`.
 struct UnusedCopy {
     directory: DirectoryId,
     path: PathBuf,
@@ -136,8 +136,8 @@ fn choose(candidates: &[Candidate], state: Option<&PartitionImage>, me: BrokerId
     let Some(recorded) = candidates.iter().position(|candidate| Some(candidate.directory().id) == directory) else {
         return longest;
     };
-    // Keep the recorded copy if another broker may become leader. As a follower, this broker would truncate the longer
-    // copy's extra records.
+    // If another broker may become leader, keep the copy that the metadata names. As a follower, this broker would
+    // truncate the longer copy's extra records anyway.
     let may_follow = state.is_some_and(|state| state.holders().iter().any(|id| *id != me));
     if !may_follow && candidates[longest].extends(&candidates[recorded]) { longest } else { recorded }
 }

@@ -33,7 +33,8 @@ impl ReplicaManager {
             let is_assigned = image.partition(copy.at).is_some_and(|state| state.has_replica(self.inner.core.me()));
             match (replica, is_assigned) {
                 (Some(replica), true) => self.inner.continue_move(replica, copy),
-                // The source replica is lost, or its log directory has failed. Keep the copy for `adopt_copy`.
+                // The source replica is lost, or its log directory has failed. Keep the copy, so that `adopt_copy` can
+                // replace the source replica with it.
                 (None, true) => {}
                 (replica, false) => self.inner.discard(&copy, replica.as_deref()),
             }
@@ -66,8 +67,8 @@ impl Replicas {
     }
 
     /// Replaces a lost replica with its future replica, so that fewer records have to be fetched from the leader.
-    /// Renames the future replica's directory to `path`, and returns its flushed offset. The metadata does not rely on
-    /// the future replica's records.
+    /// Renames the future replica's directory to `path`, and returns its flushed offset. The adopted records only save
+    /// fetching: the cluster metadata does not assume that this broker has them.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let directory = copy.directory();
         let flushed_offset = copy.snapshot().flushed_offset;

@@ -1,4 +1,4 @@
-//! Opens the manager with all its replicas, and closes it.
+//! Startup and shutdown of the `ReplicaManager` and all its replicas.
 
 mod absent;
 mod duplicates;

@@ -51,7 +51,7 @@ pub(crate) struct FoundReplicas {
     pub clean_shutdown_epoch: BrokerEpoch,
 }
 
-/// The replicas found in one directory. Incomplete if the directory failed meanwhile.
+/// The replicas found in one log directory. Some may be missing if the directory failed while it was being opened.
 #[derive(Default)]
 struct OpenedDirectory {
     /// The log directory, or `None` until its replicas are open.
@@ -63,9 +63,8 @@ struct OpenedDirectory {
     incomplete: BTreeSet<TopicPartition>,
 }
 
-/// Opens all replicas in the directories, each on `num.recovery.threads.per.data.dir` threads. With
-/// `in_parallel`, all directories are opened at the same time. A directory that cannot be opened
-/// does not affect the others.
+/// Opens all replicas, using `num.recovery.threads.per.data.dir` threads for each log directory. With `in_parallel`,
+/// all directories are opened at the same time. A directory that cannot be opened does not affect the others.
 pub(crate) fn open(
     core: &Arc<Core>,
     directories: Vec<LogDirectory>,
@@ -151,7 +150,7 @@ impl FoundReplicas {
         }
     }
 
-    /// Renames corrupt replicas as strays if another log directory has an intact copy.
+    /// Renames a corrupt replica's directory to mark it as a stray, if another log directory has an intact copy.
     fn set_corrupt_duplicates_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
         let reason = "they are corrupt, and another log directory has a copy, which may be older";

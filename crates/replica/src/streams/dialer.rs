@@ -19,7 +19,7 @@ use crate::subscriptions::fetch_state::LeaderAddress;
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 /// A metadata change can end a reconnect backoff early, but not before this much of the backoff has passed.
 const MAX_UNINTERRUPTED_BACKOFF: Duration = Duration::from_millis(50);
-/// How often a leader that stays unreachable is reported again.
+/// The minimum time between two reports to the controller that a leader is still unreachable.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// The largest HTTP/2 flow control window (RFC 9113, section 6.9.1).
 const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
@@ -27,7 +27,7 @@ const MAX_WINDOW_BYTES: usize = i32::MAX as usize;
 /// KiB would split an ordinary batch into eight.
 const MAX_HTTP2_FRAME_BYTES: u32 = 1 << 20;
 
-/// The bytes reserved for fields other than record batches, in the size limit of a `pb::LeaderFrame`.
+/// The size limit of a `pb::LeaderFrame` allows this many bytes for fields other than record batches.
 const MAX_FRAME_OVERHEAD_BYTES: usize = 1 << 20;
 
 enum StreamEnd {

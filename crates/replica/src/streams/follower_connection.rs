@@ -96,7 +96,7 @@ impl FollowerConnection {
         self.retry_at
     }
 
-    /// Resubscribes the rejected followers whose backoff has expired.
+    /// Resubscribes the partitions whose subscriptions were rejected, if their backoff has expired.
     pub fn retry(&mut self) {
         let stream = &self.stream;
         self.waiting.retain(|_, partition| partition.on_stream_event(stream, FollowerEvent::Tick));

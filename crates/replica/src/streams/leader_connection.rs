@@ -59,8 +59,8 @@ impl LeaderConnection {
         for subscribe in frame.subscribe {
             self.open_subscription(&subscribe);
         }
-        // Process the probe response last. It confirms this broker's leadership for all remaining subscriptions, so the
-        // frame's unsubscribes have to be applied first.
+        // Process the response to the liveness probe last. It confirms this broker's leadership for all remaining
+        // subscriptions, so the frame's unsubscribes have to be applied first.
         if frame.echo > 0 {
             send_stream.on_probe_response(frame.echo);
             self.manager.on_probe_response();

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use raftsman_replication::CreditWindow;
 use raftsman_types::MonotonicTime;
 
-/// The total flow control credit that a follower's connections may grant beyond the minimum of each connection.
+/// The extra flow control credit that a follower's connections share, on top of each connection's minimum.
 pub(crate) struct CreditBudget {
     limit: usize,
     used: Mutex<usize>,

@@ -76,8 +76,9 @@ impl<R> FetchStreamState<R> {
     /// Takes the next frame. Returns `None` if no messages are queued and the credit to return is below `credit_due`.
     pub fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
-        // Hold back acks and unsubscribes for a new subscription until a later frame. The leader processes a frame's
-        // new subscriptions last, so it would ignore those messages, and an ignored ack might never be repeated.
+        // Send the acks and unsubscribes of a subscription only in a later frame than the subscription itself. The
+        // leader processes a frame's new subscriptions last, so it would ignore those messages in the same frame. An
+        // ignored ack might never be repeated.
         let unknown = self.subscribe.first().map_or(u32::MAX, |first| first.subscription);
         let subscribes = self.subscribe.len().min(MAX_PER_FRAME);
         frame.subscribe.extend(self.subscribe.drain(..subscribes));

@@ -173,8 +173,8 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
             drop(state);
             self.spend(not_allowed);
         } else if partition.is_throttled_follower() {
-            // The partition was added to the list of throttled replicas or fell out of sync after
-            // it had subscribed.
+            // The partition became throttled after it had subscribed: it was added to the list of throttled replicas,
+            // or it fell out of sync.
             state.throttled.throttle(subscription);
             state.allow(subscription, Some(0));
             drop(state);
@@ -293,8 +293,9 @@ impl<O: StreamOwner + TicksStreams<Self>> FetchStream<O> {
         if state.stopped || state.partitions.is_empty() { None } else { state.address.clone() }
     }
 
-    /// Starts a connection and returns its generation. `hello` reads the broker epoch, and is called under the state's
-    /// lock. So if the epoch changes afterwards, `restart` is certain to close this connection.
+    /// Starts a connection and returns its generation, which identifies the connection. `hello` builds the first
+    /// message, which contains the broker epoch. It runs under the state's lock, so if the epoch changes afterwards,
+    /// `restart` is certain to close this connection.
     pub fn begin(&self, hello: impl FnOnce() -> pb::Hello) -> u64 {
         let mut state = self.state.lock();
         state.forget_connection();

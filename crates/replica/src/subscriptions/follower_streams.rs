@@ -29,8 +29,8 @@ impl<O: StreamOwner + TicksStreams<SendStream<O>>> FollowerStreams<O> {
         self.open().iter().for_each(|send_stream| send_stream.request_probe());
     }
 
-    /// Notifies each idle stream of appends on the same follower's other streams. A stream without appends stops
-    /// limiting its catch-up traffic. That traffic would then compete with the busy streams for the follower's disks.
+    /// Tells each idle stream if another stream to the same follower has had appends. Otherwise the idle stream would
+    /// stop limiting its catch-up traffic, which would then compete with the busy streams for the follower's disks.
     pub fn share_appends(&self) {
         let (busy, quiet): (Vec<_>, Vec<_>) = self.open().into_iter().partition(|stream| stream.take_appended());
         let busy: BTreeSet<_> = busy.iter().map(|stream| stream.follower).collect();

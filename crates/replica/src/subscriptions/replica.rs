@@ -39,8 +39,8 @@ pub(crate) trait StreamedReplica: Send + Sync + 'static {
     fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset;
     /// Whether the leader waits for this follower before it commits records.
     fn waits_for(&self, follower: BrokerId) -> bool;
-    /// The high watermark, log start offset and replicated offset. They are sent on their own when there are no records
-    /// to send.
+    /// The high watermark, the log start offset, and the offset up to which every replica has flushed. They are sent in
+    /// a separate message when there are no records to send.
     fn watermarks(&self) -> pb::Watermarks;
     /// Handles a follower's broken stream. The follower may still follow this leader and open
     /// another stream.
@@ -57,7 +57,7 @@ pub(crate) struct FollowerRead {
     pub may_wait: bool,
     /// The bytes that the follower's replication quota allows, or `None` if the follower is not throttled.
     pub allowance: Option<u64>,
-    /// Whether catch-up traffic may be sent, meaning old records that no producer is waiting for.
+    /// Whether the read may return catch-up traffic: old records that no producer is waiting for.
     pub may_catch_up: bool,
 }
 

@@ -21,7 +21,7 @@ pub(super) struct SendStreamState<R> {
     /// For each subscription that the follower throttles, how many bytes the leader may still send.
     pub allowances: BTreeMap<u32, u64>,
     pub responses: VecDeque<pb::SubscriptionState>,
-    /// The bytes of producer states in `responses`.
+    /// The total size of the producer states in `responses`, in bytes.
     pub response_bytes: usize,
     /// Subscriptions whose followers do not know the current high watermark.
     pub stale: Vec<u32>,
@@ -30,7 +30,7 @@ pub(super) struct SendStreamState<R> {
     /// Flow control: how many more record bytes the follower accepts. It can be negative, because batches are not
     /// split.
     pub credit: i64,
-    /// Whether the next frame asks the follower if it still follows.
+    /// Whether the next frame asks the follower to confirm that it still follows this leader.
     pub probe_requested: bool,
     pub closed: bool,
 }
@@ -38,11 +38,11 @@ pub(super) struct SendStreamState<R> {
 pub(super) struct Subscription<R> {
     pub partition: Arc<R>,
     pub next_offset: Offset,
-    /// Whether the subscription is queued for sending. It is then in the `ready` queue, or waits
-    /// for a disk read, a quota or the catch-up window.
+    /// Whether the subscription is queued for sending: it is in the `ready` queue, or is waiting for a disk read, a
+    /// quota or the limit on catch-up traffic.
     pub ready: bool,
-    /// Whether the follower may still be catching up. If so, no producer waits for its next records, and the catch-up
-    /// window limits them.
+    /// Whether the follower may still be catching up. If so, no producer is waiting for the records that are sent next,
+    /// and the limit on catch-up traffic applies to them.
     pub is_behind: bool,
     /// How many background disk reads were made for the next records. At `MAX_COLD_READS`, the stream falls back to a
     /// blocking read.
@@ -126,9 +126,9 @@ impl<R> SendStreamState<R> {
         has_waited
     }
 
-    /// Sets a subscription's `ready` flag before the caller makes it wait for a disk read, a quota or the catch-up
-    /// window. Returns false if the subscription has ended or a concurrent append has already queued it. In that case
-    /// the caller must not queue it.
+    /// Marks a subscription as queued by setting its `ready` flag. Call this before queuing the subscription to wait
+    /// for a disk read, a quota or the limit on catch-up traffic. Returns false if the subscription has ended or a
+    /// concurrent append has already queued it. In that case the caller must not queue it.
     pub fn hold(&mut self, subscription: u32) -> bool {
         self.subscriptions.get_mut(&subscription).is_some_and(|entry| !std::mem::replace(&mut entry.ready, true))
     }

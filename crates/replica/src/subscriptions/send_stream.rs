@@ -19,8 +19,8 @@ use crate::wakes::wake_soon;
 
 /// The most subscription responses in one frame.
 const MAX_RESPONSES: usize = 1000;
-/// The maximum bytes of producer state snapshots in one frame. Subscription rejections carry these snapshots. The last
-/// response may exceed the limit.
+/// The maximum bytes of producer state snapshots in one frame. These snapshots are part of the responses that reject a
+/// subscription. The frame's last response may exceed the limit.
 const MAX_RESPONSE_BYTES: usize = 512 << 10;
 /// Limits the memory of queued producer state snapshots. Above this limit, a follower that needs a snapshot is told to
 /// retry.
@@ -95,7 +95,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         true
     }
 
-    /// Asks the follower whether it still follows.
+    /// Queues a probe, which asks the follower to confirm that it still follows this leader.
     pub fn request_probe(&self) {
         self.state.lock().probe_requested = true;
         self.waker.wake();
@@ -191,14 +191,14 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         self.appended.swap(false, Ordering::Relaxed)
     }
 
-    /// Tells the catch-up window that another stream of the same follower had an append, so that this stream keeps
-    /// limiting its catch-up traffic.
+    /// Records that another stream to the same follower had an append. This stream then keeps limiting its catch-up
+    /// traffic, as it does after its own appends.
     pub fn appended_elsewhere(&self) {
         self.state.lock().catch_up.on_append(0, false);
     }
 
-    /// Passes an ack to its partition, and frees the acked bytes in the catch-up window. If commits now wait for this
-    /// follower, exempts the subscription from that window.
+    /// Passes an ack to its partition, and frees the acked bytes in the catch-up window (the limit on catch-up bytes in
+    /// flight). If the partition's commits now wait for this follower, exempts the subscription from that limit.
     pub fn on_ack(&self, ack: &pb::Ack) {
         let subscription = ack.subscription;
         let Some(partition) = self.partition(subscription) else { return };
@@ -215,8 +215,8 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         }
     }
 
-    /// Marks the follower's high watermark as stale. The new value is sent with the next records, or else at the next
-    /// tick, which saves a frame per commit.
+    /// Records that the follower needs a new high watermark. To save a frame per commit, the value is not sent until
+    /// the next records or the next tick.
     pub fn on_watermark_moved(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
@@ -399,7 +399,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         });
     }
 
-    /// Parks a subscription until its quota is checked again.
+    /// Suspends a throttled subscription until the next check of its replication quota.
     fn wait_for_quota(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         if state.hold(subscription) {

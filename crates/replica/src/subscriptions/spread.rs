@@ -23,9 +23,8 @@ pub(crate) fn stream_count(image: &MetadataImage, config: &ReplicaConfig) -> usi
         .clamp(1, node::MAX_REPLICA_FETCHERS)
 }
 
-/// Returns the number of streams to each leader, which falls as the cluster grows: with many leaders, fewer streams per
-/// leader keep all threads busy. The result changes only when the number of leaders doubles, because each change
-/// reopens all streams.
+/// Returns the number of streams to each leader. With more leaders, fewer streams per leader are enough to keep all
+/// threads busy. The result changes only when the number of leaders doubles, because each change reopens all streams.
 fn scale(fetchers: usize, brokers: usize) -> usize {
     let leaders = brokers.saturating_sub(1).next_power_of_two();
     (fetchers * MAX_UNSCALED_LEADERS).div_ceil(leaders).min(fetchers)

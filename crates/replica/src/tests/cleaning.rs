@@ -113,8 +113,8 @@ fn every_replica_compacts_its_log_while_consumers_read() {
     assert_eq!(left, newest(89));
     assert!(count < 15 * KEYS, "{count} records");
 
-    // Broker 2 is killed and restarts from its checkpointed compacted offset. Broker 3 restarts with an empty replica.
-    // Both must end up with all keys.
+    // Broker 2 is killed, and after its restart resumes compaction at the checkpointed offset. Broker 3 restarts with
+    // an empty replica. Both must end up with all keys.
     await_condition("the checkpoint is written", || {
         std::fs::read_to_string(cluster.path(2).join("cleaner-offset-checkpoint"))
             .is_ok_and(|text| text.contains("orders 0 "))

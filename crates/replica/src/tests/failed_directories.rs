@@ -108,8 +108,8 @@ impl Rig {
         let missing = node.0.missing();
         assert_eq!(node.0.has_missing(), missing != MissingReplicas::default());
         if node.0.has_missing() {
-            // Act as the controller: remove the broker as leader of the missing replicas when it registers again.
-            // Afterwards, elect it again for the replicas that were never created.
+            // Act as the controller. When the broker registers again, it loses the leadership of the partitions whose
+            // replicas are missing. It is then re-elected for the replicas that it had never created.
             let before = self.image.clone();
             for at in missing.gone.iter().chain(&missing.unconfirmed) {
                 assert_eq!(node.append(at.partition), Err(AppendError::NotLeaderOrFollower));
@@ -374,7 +374,8 @@ fn a_replica_without_a_topic_id_is_taken_up_in_the_directory_where_it_is() {
     assert_eq!(node.append(0), Ok(0));
     assert!(node.0.shutdown());
     drop(node);
-    // Move the files to the second directory, because a new replica would be created in the first one.
+    // Move the files to the second directory, so that the test can tell them from a new replica, which would be created
+    // in the first directory.
     std::fs::rename(rig.path("a/orders-0"), rig.path("b/orders-0")).unwrap();
     std::fs::remove_file(rig.path("b/orders-0/partition.metadata")).unwrap();
     let node = rig.start(&["a", "b"]);

@@ -221,8 +221,8 @@ fn a_replica_whose_old_messages_cannot_be_converted_is_never_deleted() {
     assert_eq!(std::fs::read(&segment).unwrap(), old);
     cluster.kill(2);
     cluster.controller.fence(&[2]);
-    // The replica is now copied from its leader. The old files must be kept, because the leader may not have their
-    // records.
+    // The replica is now copied from its leader. The old files must be kept, because the leader may lack the records in
+    // them.
     cluster.boot(2);
     await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
     let directories = std::fs::read_dir(cluster.path(2)).unwrap().map(|entry| entry.unwrap().path());

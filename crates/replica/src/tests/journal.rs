@@ -137,8 +137,8 @@ fn a_replica_that_moves_back_does_not_get_its_old_entries() {
     broker.writes_behind = false;
     broker.move_to("/b").unwrap();
     broker.finish_move();
-    // Rewrite the log, so that after the move back it has different records at the positions of the old journal
-    // entries.
+    // Rewrite the log. Once it has moved back to its first directory, the old journal entries there point to positions
+    // that now hold different records.
     let replica = broker.replicas.manager().partition(super::cluster::AT).unwrap();
     broker.change_partition(|partition| partition.leader = None);
     replica.truncate(1);

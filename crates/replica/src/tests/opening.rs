@@ -26,7 +26,7 @@ use crate::{
 const NOW: WallTime = WallTime(1_700_000_000_000);
 const TOPIC: TopicId = TopicId(Uuid([9; 16]));
 const DIRECTORY: DirectoryId = DirectoryId(Uuid([3; 16]));
-/// Several times the number of replicas that are synced together.
+/// Large enough that the replicas are synced in several groups.
 const REPLICAS: i32 = 300;
 const TORN: i32 = 71;
 const CORRUPT: i32 = 140;

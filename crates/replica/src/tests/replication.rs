@@ -37,8 +37,8 @@ fn acks_all_gets_a_response_when_every_in_sync_replica_has_it_on_disk() {
     }
 }
 
-/// An acks=1 response precedes the flush and the replication. ListOffsets must still include the record after
-/// `wait_for_acked_commit`.
+/// An acks=1 response is sent before the record is flushed and replicated. ListOffsets must still include the record
+/// once `wait_for_acked_commit` has returned.
 #[test]
 fn a_consumer_finds_records_that_were_acked_by_the_leader_alone() {
     let cluster = Cluster::start(3, 2);
@@ -311,8 +311,8 @@ fn assert_goes_on(cluster: &Cluster) {
     assert!(cluster.state(1).high_watermark > 20, "they are committed");
 }
 
-/// Waits until no controller has responded for a whole session timeout. Detects that with DeleteRecords, which is
-/// rejected without controller contact while other requests continue.
+/// Waits until no controller has responded for a whole session timeout. Polls with DeleteRecords, which, unlike other
+/// requests, is rejected while the broker has no contact with a controller.
 fn await_end_of_contact(cluster: &Cluster) {
     await_condition("the session is over", || {
         cluster.manager(1).delete_records(AT, 0) == Err(DeleteRecordsError::NotLeaderOrFollower)
@@ -324,8 +324,8 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     let mut cluster = Cluster::configured(3, 2, short_sessions);
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
-    // Brokers 1 and 2 would be enough for `min.insync.replicas`. But broker 3 stops confirming the leadership, and
-    // could have been elected, so broker 1 must stop serving.
+    // Brokers 1 and 2 would be enough for `min.insync.replicas`. But once broker 3 stops confirming that broker 1
+    // leads, broker 1 cannot rule out that broker 3 was elected, and must stop serving.
     cluster.kill(3);
     await_condition("its last confirmation is too old", || {
         cluster.produce(1, Acks::Leader, &["a"]) == Err(AppendError::NotLeaderOrFollower)
@@ -418,7 +418,7 @@ fn a_clean_stop_is_recorded_and_the_old_leader_epoch_is_not_resumed() {
     cluster.stop(1);
     cluster.boot(1);
     assert_ne!(cluster.manager(1).clean_shutdown_epoch().0, -1);
-    // The controller has not elected a leader again, so the broker asks it for a new epoch.
+    // The controller has not held a new election since the restart, so the broker asks it for a new leader epoch.
     await_condition("it leads", || cluster.state(1).role == ReplicaRole::Leader);
     assert_eq!(cluster.produce(1, Acks::All, &["b"]).unwrap().leader_epoch.0, 1);
     assert_eq!(cluster.values(1), ["a", "b"]);

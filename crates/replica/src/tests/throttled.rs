@@ -30,7 +30,8 @@ fn throttle(cluster: &Cluster, side: ThrottledSide, replicas: &str, rate: i64) {
     set(cluster, &ConfigResource::topic("orders"), list_key(side), replicas);
 }
 
-/// Returns the `partition:broker` entry that throttles this side while broker 3 catches up with broker 1.
+/// Returns the `partition:broker` entry for the throttled replicas setting of `side`. Broker 1 is the leader, and
+/// broker 3 is the follower that catches up.
 fn replica(side: ThrottledSide) -> &'static str {
     match side {
         ThrottledSide::Leader => "0:1",

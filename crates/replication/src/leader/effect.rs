@@ -20,7 +20,7 @@ pub struct IsrProposal {
 
 impl IsrProposal {
     /// Creates a proposal that raises the partition's `leader_epoch` above `log_epoch`, the last epoch in a replica's
-    /// log. The proposed ISR is empty, so that a controller of an earlier release rejects the request.
+    /// log. The proposed ISR is empty, so that a controller that is too old to know `log_epoch` rejects the request.
     pub fn for_epoch_above(log_epoch: LeaderEpoch, leader_epoch: LeaderEpoch) -> IsrProposal {
         IsrProposal {
             leader_epoch,

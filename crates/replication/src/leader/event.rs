@@ -23,8 +23,8 @@ pub struct ReplicaView {
     pub broker_epoch: BrokerEpoch,
     /// Whether the replica may be in the ISR: registered, not fenced, not shutting down.
     pub eligible: bool,
-    /// Whether the replica's broker is demoted and the ISR is large enough without the replica. A spare replica keeps
-    /// replicating, but does not join the ISR, and acks do not wait for it to join.
+    /// Whether the replica's broker is demoted (for example for being slow) and the ISR is large enough without the
+    /// replica. A spare replica keeps replicating, but does not join the ISR, and acks do not wait for it to join.
     pub is_spare: bool,
 }
 

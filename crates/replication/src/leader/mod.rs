@@ -179,7 +179,8 @@ impl Leader {
     /// Checks whether a write with acks=all may be accepted.
     ///
     /// # Errors
-    /// Fails if fewer replicas are in sync than `min.insync.replicas`, limited by the number of replicas.
+    /// Fails if fewer replicas are in sync than `min.insync.replicas`. That setting is capped at the number of
+    /// replicas.
     pub fn check_append(&self) -> Result<(), NotEnoughReplicas> {
         let in_sync = self.isr.committed().len();
         let required = self.required_in_sync();

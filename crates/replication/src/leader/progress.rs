@@ -29,7 +29,7 @@ pub(super) struct ReplicaProgress {
     mark: Option<LogEndMark>,
     /// How long the replica took to reach the previous `LogEndMark`.
     last_span: Option<Duration>,
-    /// The deadline until which the replica counts as about to join the ISR, and the high watermark waits for it.
+    /// Until this time, the replica counts as about to join the ISR, so the high watermark waits for it.
     joins_until: Option<MonotonicTime>,
     /// Whether the replica's disk was full when it last reported.
     pub disk_full: bool,
@@ -42,15 +42,15 @@ pub(super) struct ReplicaProgress {
 /// An out-of-sync follower with at most this lag is treated as about to join the ISR, and the high watermark waits for
 /// it. The lag is the time that the follower takes to reach a [`LogEndMark`].
 const NEAR: Duration = Duration::from_millis(250);
-/// The alternative to [`NEAR`] for slow disks: a follower is also about to join the ISR if it reaches a
-/// [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have to wait
-/// for the next flush.
+/// A follower that lags by more than [`NEAR`], for example on a slow disk, still counts as about to join the ISR if it
+/// reaches a [`LogEndMark`] within this many acks. One ack is too few, because records that arrive during a flush have
+/// to wait for the next flush.
 const NEAR_ACKS: u32 = 3;
 /// The high watermark never waits for a joining follower that lags by more than this time. With such a follower in the
 /// ISR, every acks=all request would take at least as long.
 const MAX_NEAR: Duration = Duration::from_secs(5);
-/// The high watermark waits for a joining follower for this margin plus twice the time that the follower took to reach
-/// its last `LogEndMark`. The wait should suffice to replicate the records appended since that mark.
+/// How long the high watermark waits for a joining follower: this margin, plus twice the time that the follower took to
+/// reach its last `LogEndMark`. The wait should suffice to replicate the records appended since that mark.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
 /// A sample of the leader's log end offset, taken at `at`, that measures a follower's lag. Once the follower reaches
@@ -186,8 +186,8 @@ impl ReplicaProgress {
     /// Whether a follower is so close to the leader that the high watermark should wait for it to join the ISR. `took`
     /// is the time, and `acks` the number of acks, that the follower needed to reach its last [`LogEndMark`].
     fn is_near(&self, took: Duration, acks: u32) -> bool {
-        // If the catch-up time has stopped shrinking, it is bound by network and disk latency, and the
-        // follower will not get closer.
+        // If the catch-up time has stopped shrinking, only network and disk latency remain, and the follower will not
+        // get closer.
         let gets_no_nearer = || self.last_span.is_some_and(|last| took * 5 >= last * 4);
         took <= NEAR || (took <= MAX_NEAR && (acks <= NEAR_ACKS || gets_no_nearer()))
     }

@@ -97,8 +97,8 @@ impl Forwarded for CreateTopicsRequest {
         self.timeout_ms
     }
 
-    /// Builds a response without partition counts. Clients take a missing count to mean that the topic's configs are
-    /// missing too.
+    /// Builds a response without the topics' configs. The partition counts are left out too, because a missing count is
+    /// how clients recognize that the configs are missing.
     fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
         let topics = self.topics.iter().zip(results).map(|(topic, result)| {
             let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsR
 use raftsman_protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use raftsman_rpc::controller::{self as pb, administer_request::Operation};
 
-/// From this version on topics may be named by id.
+/// The first version of DeleteTopics that can identify topics by id.
 const TOPIC_IDS_FROM: i16 = 6;
 const SET: i32 = 0;
 

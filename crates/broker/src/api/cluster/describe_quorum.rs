@@ -159,8 +159,8 @@ fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<Replica
     observers
 }
 
-/// Whether a non-voting controller has been unresponsive for too long to be listed as an observer. Kafka uses the same
-/// timeout.
+/// Whether a non-voting controller has been unresponsive for so long that it is no longer listed as an observer. Kafka
+/// uses the same timeout.
 fn is_forgotten(member: &QuorumMember, quorum: &DescribeQuorumReply) -> bool {
     const FORGOTTEN_AFTER_MS: u64 = 300_000;
     Some(member.node_id) != quorum.active_controller

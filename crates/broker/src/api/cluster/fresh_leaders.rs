@@ -10,8 +10,8 @@ use crate::api::Context;
 
 /// Metadata requests on connections younger than this never wait for new leaders, so that bootstrapping is not delayed.
 const MIN_REFRESH_CONNECTION_AGE: Duration = Duration::from_secs(1);
-/// How long a metadata refresh waits for this broker to notice the loss of a leader that the client has already
-/// noticed. A killed process needs some tens of milliseconds to close its connections.
+/// A client may notice a dead leader before this broker does. This is how long a metadata refresh waits for the broker
+/// to notice too. A killed process needs some tens of milliseconds to close its connections.
 const LOSS_DETECTION_WAIT: Duration = Duration::from_millis(40);
 /// How long a metadata refresh may wait for a new leader if this broker also lost its connection to the old leader.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
@@ -41,7 +41,8 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         if asked_at.elapsed() >= limit || (!is_stale && now != before) {
             return image;
         }
-        // Wake up after `LOSS_DETECTION_WAIT` at first, to check whether this broker has noticed a lost leader by then.
+        // The first wait lasts only `LOSS_DETECTION_WAIT`. The loop then checks whether this broker has lost its
+        // connection to a leader.
         let next_look = if asked_at.elapsed() < LOSS_DETECTION_WAIT { LOSS_DETECTION_WAIT } else { limit };
         if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();

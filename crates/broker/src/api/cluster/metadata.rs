@@ -42,7 +42,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         }
     }
     if wanted.is_some() {
-        // Unauthorized topics are excluded, because a wait for their leaders would reveal that they exist.
+        // Do not wait for the leaders of unauthorized topics, because the delay would reveal that the topics exist.
         named.retain(|(name, _)| {
             name.as_ref().is_none_or(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
         });

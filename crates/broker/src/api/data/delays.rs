@@ -13,8 +13,8 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// The size of the first read from a topic with `delivery.delay.ms`. The size grows as long as all batches read are
-/// due. A full-size read would load a megabyte of still delayed records each time one batch becomes due.
+/// The size of the first read from a topic with `delivery.delay.ms`. Later reads grow as long as all batches read are
+/// due. Starting at full size would load a megabyte of records that are not due yet each time one batch becomes due.
 const FIRST_READ_BYTES: usize = 4 << 10;
 const READ_GROWTH: usize = 8;
 /// The longest time that a fetch sleeps before it rechecks a delayed batch. The wall clock or the topic's

@@ -39,8 +39,8 @@ pub async fn handle(
         for asked in &topic.partitions {
             let found = find(ctx, &image, &topic.name, asked.partition_index);
             if let Ok(at) = found {
-                // Wait for acknowledged records to be committed. Only committed records can be deleted, and the client
-                // may have passed the offset of a record that it has just written.
+                // Only committed records can be deleted, so first wait until all acknowledged records are committed.
+                // The client may be deleting a record that it has just written.
                 ctx.state.replicas.wait_for_acked_commit(at, begins + COMMIT_TIMEOUT).await;
             }
             let deletion = match found {

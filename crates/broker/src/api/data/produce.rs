@@ -208,8 +208,8 @@ async fn append_all<'a>(
     appended
 }
 
-/// Acquires the connection's `AppendTurn` unless it is already held, so that later requests cannot append while this
-/// request waits.
+/// Takes the connection's turn to append, unless this request already has it. Later requests on the connection then
+/// cannot append while this request waits.
 async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
     if turn.is_none() {
         *turn = Some(ctx.produced.queue.turn().await);

@@ -133,8 +133,7 @@ impl From<Violation> for AppendRejection {
     fn from(violation: Violation) -> AppendRejection {
         let message = violation.to_string();
         match violation.fault {
-            // NOT_ENOUGH_REPLICAS makes the client retry, because the check may have timed out only due to a process
-            // pause.
+            // A process pause may have caused the timeout, so return NOT_ENOUGH_REPLICAS, which makes the client retry.
             Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
             _ => AppendRejection {
                 code: ErrorCode::InvalidRecord,

@@ -188,7 +188,7 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // The coordinator denied this broker, not the client, so the client gets no authorization error.
+        // The coordinator denied this broker's request. The client is not at fault, so it gets no authorization error.
         ErrorCode::ClusterAuthorizationFailed => ErrorCode::InvalidTxnState,
         // Clients of all versions retry after NOT_ENOUGH_REPLICAS, without asking for metadata first.
         ErrorCode::ConcurrentTransactions

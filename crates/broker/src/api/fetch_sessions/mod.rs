@@ -23,8 +23,9 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The minimum interval between scans for idle sessions. Clients without a session request one with every fetch, which
 /// would otherwise cause a scan each time.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// If the cache is full and no session is idle, a new session evicts the smallest session, but only if the new session
-/// has more than this many times as many partitions. Larger sessions are preferred because they save more work.
+/// If the cache is full and no session is idle, a new session may evict the smallest session. To do so, its partition
+/// count must exceed the smallest session's times this ratio. Larger sessions are preferred because they save more
+/// work.
 const EVICTION_SIZE_RATIO: usize = 2;
 /// The maximum total number of partitions in all sessions.
 const MAX_PARTITIONS: usize = 500_000;

@@ -33,7 +33,8 @@ pub async fn handle(
 ) -> Result<OffsetFetchResponse, CloseReason> {
     let ask = if request.require_stable { Request::StableOffsetFetch } else { Request::OffsetFetch };
     if version >= SEVERAL_GROUPS_FROM {
-        // Duplicate groups are removed to bound the response, because a few bytes can request all offsets of a group.
+        // Remove duplicate groups to limit the response size. Each duplicate takes only a few bytes in the request, but
+        // could add all of the group's offsets to the response.
         let mut seen = HashSet::new();
         let once = request.groups.into_iter().filter(|group| seen.insert(group.group_id.clone()));
         let groups = join_all(once.map(|group| fetch(ctx, group, ask, version))).await;
@@ -45,9 +46,9 @@ pub async fn handle(
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Repeat a group-level error for each partition, so that clients do not mistake the error for "no offset". The
-    // repetition is skipped if the version has a top-level error and `__consumer_offsets` does not exist, because no
-    // group has offsets in that case.
+    // Repeat a group-level error for each partition, so that clients do not mistake the error for "no offset". If
+    // `__consumer_offsets` does not exist, "no offset" is correct, so the top-level error is enough in the versions
+    // that have one.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let rejected: &[_] = if may_have_offsets || version < TOP_LEVEL_ERROR_FROM { &asked } else { &[] };
     Ok(single_response(rejected, fetched, version))

@@ -90,9 +90,9 @@ async fn store(
             let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // Unlike `ask_verified`, `ask` does not check whether a transaction marker arrived during the
-                // verification. Such a marker may belong to the previous transaction. The check is not needed from
-                // `ADDS_FROM` on: each transaction has its own producer epoch, so the log rejects offsets of an ended
+                // `ask_verified` checks that no transaction marker arrived during the verification. From `ADDS_FROM`
+                // on, that check is skipped, because such a marker may belong to the previous transaction. Skipping it
+                // is safe: each transaction then has its own producer epoch, so the log rejects the offsets of an ended
                 // transaction.
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,

@@ -72,7 +72,7 @@ pub async fn handle(
     }
 }
 
-/// Checks that the link has no problems before it is deleted. After the deletion, nothing would report the problems.
+/// Before a link is deleted, checks that it reports no problems. After the deletion, nothing would report them.
 async fn check_account(ctx: &Context, name: &str) -> Result<Vec<AlterNote>, String> {
     let image = ctx.state.metadata.load();
     let has_mirrors = |id| image.mirrors.values().any(|it| it.link_id == id && !it.state.is_writable());

@@ -94,7 +94,8 @@ pub async fn handle(
     Ok(response)
 }
 
-/// Lowers the committed offsets of this broker's groups to the offsets at which a link rewind truncated the topics.
+/// Lowers the committed offsets of this broker's groups after rewinding a link has truncated its topics. The offsets
+/// are lowered to the truncation points.
 async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffsetsResponse, CloseReason> {
     let epochs = topics.iter().map(|it| (it.topic_id, it.mirror_epoch)).collect_map();
     let (groups, error) = ctx.state.coordinator.list_groups(&ctx.request_context(LIST_GROUPS_VERSION)).await;
@@ -129,8 +130,8 @@ async fn rewind(ctx: &Context, topics: &[RewoundTopic]) -> Result<CommitLinkOffs
 /// kept although they are ahead of the source's offsets. For a writable topic, local offsets that are behind are
 /// returned too.
 ///
-/// `rewound` maps the id of each topic that a link rewind truncated to its `Mirror::epoch`. In these topics, local
-/// offsets that the source lacks are deleted.
+/// `rewound` holds the topics that were truncated by rewinding the link, as a map from topic id to `Mirror::epoch`. In
+/// these topics, local offsets that the source lacks are deleted.
 async fn copy(
     ctx: &Context,
     group: &LinkedGroup,
@@ -173,8 +174,9 @@ async fn copy(
     }
     let error = if changed.is_empty() { 0 } else { commit(ctx, group, &changed).await? };
     let error = if error == 0 { delete_error } else { error };
-    // A group with members that is behind the source gets the distinct error GROUP_SUBSCRIBED_TO_TOPIC. The group would
-    // consume records twice if its topics were promoted without these offsets.
+    // If the group has members and its offsets are behind the source's, return the distinct error
+    // GROUP_SUBSCRIBED_TO_TOPIC. The group would consume records twice if its topics were promoted without these
+    // offsets.
     let has_members = matches!(ErrorCode::from_code(error), ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup);
     if has_members && is_behind_promotion {
         return Ok((ErrorCode::GroupSubscribedToTopic.code(), kept));

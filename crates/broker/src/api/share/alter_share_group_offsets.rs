@@ -14,8 +14,8 @@ use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context, internal_topics};
 
 /// The maximum number of `finished_ranges` (offset ranges that need no more delivery) per partition in a request. A
-/// partition leader never has this many, because it tracks such ranges only between records that are still waiting or
-/// acquired.
+/// partition leader never has this many, because it tracks only the ranges that lie between waiting or acquired
+/// records.
 const MAX_FINISHED_RANGES: usize = 40_000;
 
 rejectable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
@@ -84,8 +84,8 @@ async fn reset(
         return send(Action::Initialize { state_epoch, start }).await.map(drop);
     }
     let batches = finished_batches(asked).ok_or(ErrorCode::InvalidRequest)?;
-    // The start offset stays `NOT_BEGUN` until one write stores it together with the ranges. An interrupted restore can
-    // therefore be repeated.
+    // Leave the start offset unset (`NOT_BEGUN`) at first, and then store it together with the ranges in one write.
+    // This makes it safe to repeat an interrupted restore.
     send(Action::Initialize { state_epoch, start: NOT_BEGUN }).await?;
     let leader_epoch = send(Action::Summarize).await?.map_or(0, |stored| stored.leader_epoch);
     send(Action::Write(Change { state_epoch, leader_epoch, start, finished_count: -1, batches })).await.map(drop)

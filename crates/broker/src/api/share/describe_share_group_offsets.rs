@@ -34,8 +34,8 @@ pub async fn handle(
     request: DescribeShareGroupOffsetsRequest,
     _version: i16,
 ) -> Result<DescribeShareGroupOffsetsResponse, CloseReason> {
-    // If a group is requested several times with all its topics, it is described once. This bounds the response,
-    // because each description lists every partition.
+    // Describe a group only once if several entries ask for all its topics. This bounds the response, because each such
+    // description lists every partition.
     let mut seen = HashSet::new();
     let once = request.groups.into_iter().filter(|asked| asked.topics.is_some() || seen.insert(asked.group_id.clone()));
     let groups = join_all(once.map(|asked| describe(ctx, asked, request.only_waiting))).await;

@@ -48,8 +48,8 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is not a share group, or is unavailable. The caller goes on to ask the group
-        // coordinator to delete the group, and gets any error from there.
+        // The group has members, is not a share group, or is unavailable. No error is returned here, because the
+        // caller's next request, which deletes the group, gets the error from the group coordinator.
         Ok(_) | Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {

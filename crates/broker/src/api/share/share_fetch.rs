@@ -179,9 +179,9 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
     all.collect()
 }
 
-/// Loads the share state of partitions that were added to a session, and returns the errors. Loading cannot wait for a
-/// partition's first read, because the session's busy partitions can delay that read. A group that starts at the latest
-/// offset would skip the records written during the delay.
+/// Loads the share state of partitions that were added to a session, and returns the errors. The state is loaded now
+/// rather than on a partition's first read, which the session's busy partitions can delay. A group that starts at the
+/// latest offset would skip the records written during that delay.
 async fn load(
     ctx: &Context,
     group: &Str,
@@ -217,8 +217,8 @@ impl Fetch<'_> {
             self.partitions.collect_due(Instant::now());
             let (bytes, is_full) = self.read_due(quota_bytes).await;
             self.memory.keep(bytes);
-            // The request's size limit does not apply to the first batch, so a response that is both full and empty
-            // means that the broker is out of response memory.
+            // The first batch is exempt from the request's size limit. So if the response is reported full while it is
+            // still empty, the broker is out of response memory.
             let lacks_memory = is_full && self.results.is_empty();
             if lacks_memory && await_memory(self.memory, deadline).await {
                 continue;

@@ -34,7 +34,7 @@ async fn produce(sole: &SoleBroker, bytes: usize) -> usize {
     records.len()
 }
 
-/// Reserves all but `free` bytes of the memory budget for responses, as responses that clients do not read would.
+/// Reserves all but `free` bytes of the memory budget for responses, to simulate clients that do not read responses.
 pub(super) fn unread(sole: &SoleBroker, free: usize) -> Reservation {
     let budget = &sole.broker.state.responses;
     let mut reservation = budget.reservation();

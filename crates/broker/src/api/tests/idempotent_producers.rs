@@ -22,8 +22,8 @@ async fn sequences(sole: &SoleBroker) -> Vec<Bytes> {
     sole.records().await.into_iter().map(|record| record.value.unwrap()).collect()
 }
 
-/// Batches behind a rejected batch must not get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka reacts to that error with a
-/// new producer epoch, and then sends all unacknowledged records again.
+/// A batch that was in flight behind a rejected batch must not get OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka reacts to
+/// that error with a new producer epoch, and then sends all unacknowledged records again.
 #[tokio::test]
 async fn a_batch_in_flight_behind_a_rejected_one_is_rejected_like_it_by_the_new_leader() {
     let mut sole = SoleBroker::new(&[]);

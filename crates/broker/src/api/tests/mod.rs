@@ -66,7 +66,7 @@ use raftsman_replica::{ReplicaConfig, ReplicaManager};
 pub(super) const ORDERS: TopicId = TopicId(Uuid([7; 16]));
 pub(super) const OFFSETS: TopicId = TopicId(Uuid([8; 16]));
 
-/// Broker 1 of a hand-made cluster, as clients of its listener PLAINTEXT see it.
+/// Broker 1 of a hand-built cluster, with a client connection to its PLAINTEXT listener.
 pub(super) struct TestBroker {
     client: Mutex<Box<dyn ConnectionDispatcher>>,
     pub(super) state: Arc<BrokerState>,

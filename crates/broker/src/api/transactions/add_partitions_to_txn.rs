@@ -17,11 +17,11 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 use crate::coordinator::has_partition;
 
-/// From this version on a request has several transactions, and only brokers may send it.
+/// The first version in which a request can carry several transactions. Only brokers may send such versions.
 const OF_BROKERS_FROM: i16 = 4;
-/// From this version on clients know PRODUCER_FENCED.
+/// The first version whose clients understand PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
-/// From this version on brokers know TRANSACTION_ABORTABLE.
+/// The first version whose senders (brokers) understand TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 5;
 
 /// Adds the partitions to the transaction and then responds. If any partition is rejected, none is added.

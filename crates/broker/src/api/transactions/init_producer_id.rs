@@ -9,9 +9,9 @@ use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context};
 
-/// From this version on clients know PRODUCER_FENCED.
+/// The first version whose clients understand PRODUCER_FENCED.
 const FENCED_FROM: i16 = 4;
-/// From this version on clients know TRANSACTION_ABORTABLE.
+/// The first version whose clients understand TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 5;
 
 /// Without a transactional id, returns a new producer id at epoch 0. With a transactional id, responds after the

@@ -219,8 +219,8 @@ impl ControllerClient {
         .await
     }
 
-    /// Sends this broker's wall-clock time and its reasons for suspending data deletion to the active controller.
-    /// Returns the response, or `None` if the controller runs release 0.2.0, which lacks this request.
+    /// Sends the active controller this broker's wall-clock time and its reasons for suspending data deletion. Returns
+    /// the response, or `None` if the controller runs release 0.2.0, which lacks this request.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
@@ -284,8 +284,8 @@ impl ControllerClient {
         let sender = Some(self.sender());
         let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         let has_released_form = released.is_some();
-        // If the request has no `Administer` form, an older controller gets an empty CreateTopics instead. The empty
-        // request changes nothing, but its response shows whether that controller is the active one.
+        // Older controllers accept only `Administer` requests. If this request has no such form, send them an empty
+        // CreateTopics instead. It changes nothing, but its response shows whether the controller is the active one.
         let operation =
             released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
         let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };
@@ -388,7 +388,7 @@ where
     }
 }
 
-/// Builds the status with which an inactive controller rejects requests, so that the search moves to the active
+/// Builds the status with which an inactive controller rejects requests. This status makes the client try another
 /// controller.
 fn not_active(quorum: &DescribeQuorumReply) -> Status {
     let mut status = Status::unavailable("this controller is not active");

@@ -13,8 +13,8 @@ use tonic::{Code, Status};
 use super::ControllerError;
 use super::timers::{MIN_BACKOFF, Timers};
 
-/// The minimum time that must remain before the deadline to start an attempt. A shorter attempt could time out, which
-/// leaves its outcome unknown.
+/// An attempt is started only if at least this much time remains before the deadline. With less time, the attempt could
+/// time out, which leaves its outcome unknown.
 const MIN_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
 /// For this long after a controller fails to respond, a `Search` tries the other controllers first.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
@@ -120,8 +120,8 @@ impl Controllers {
         }
         if search.round.is_empty() {
             if let Some(started) = search.round_started {
-                // Reset the backoff if the last round took `FAILED_LATELY` or longer. Such a round either had a working
-                // stream for a while or has already waited for timeouts.
+                // Reset the backoff if the last pass over the controllers took `FAILED_LATELY` or longer. In such a
+                // pass, either a stream worked for a while, or timeouts have already provided a delay.
                 let previous = if started.elapsed() < FAILED_LATELY { search.backoff } else { Duration::ZERO };
                 search.backoff = self.timers.backoff_after(previous);
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
@@ -224,8 +224,8 @@ impl Controllers {
             AttemptError::NotActive(None) | AttemptError::Denied(_) => {}
             AttemptError::Unsent(_) | AttemptError::Unknown(_) => {
                 self.failures.lock().insert(address.to_owned(), Instant::now());
-                // If this address came from a redirect, it may also be queued in this round. Remove the queued entry,
-                // because a second attempt could take a whole session timeout.
+                // This address may have been tried early because of a redirect, and so still be queued. Remove it from
+                // the queue, because a second attempt could take a whole session timeout.
                 search.round.retain(|remaining| remaining != address);
                 self.channels.lock().remove(&(purpose, address.to_owned()));
             }

@@ -477,7 +477,7 @@ fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &Me
 }
 
 /// Rejects a change of `log.retention.hours` or `log.retention.minutes` that would override a retention setting with a
-/// finer unit. In Kafka the finer unit takes precedence, wherever it is set.
+/// finer unit. Kafka would ignore such a change, because there the finer unit takes precedence, wherever it is set.
 fn check_retention_unit(
     image: &MetadataImage,
     broker: Option<BrokerId>,

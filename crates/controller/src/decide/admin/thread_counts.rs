@@ -38,8 +38,8 @@ pub(super) fn check_thread_count(
     })
 }
 
-/// Returns the largest possible default of a thread count whose default depends on the broker's CPU count. The
-/// controller does not know that CPU count. Returns 0 for other settings.
+/// Returns the upper bound of a thread count's default. The actual default depends on the broker's CPU count, which the
+/// controller does not know. Returns 0 for settings whose default does not depend on the CPU count.
 fn largest_default(key: &str) -> i64 {
     let bounds = [(node::NUM_REPLICA_FETCHERS, 8), (node::NUM_NETWORK_THREADS, 32), (node::NUM_IO_THREADS, 16)];
     bounds.iter().find(|(setting, _)| setting.name() == key).map_or(0, |(_, bound)| *bound)

@@ -19,8 +19,8 @@ pub fn why_not_demotable(image: &MetadataImage, id: BrokerId) -> Option<&'static
         .then_some("another broker is demoted, and only one broker or rack is demoted at a time")
 }
 
-/// Demotes a broker. The demotion record precedes the partition changes, so that no leader adds the
-/// broker back to an ISR.
+/// Demotes a broker. The demotion record precedes the partition changes that remove the broker from ISRs, so that no
+/// leader adds the broker back.
 pub(in crate::decide) fn demote(
     context: &DecisionContext<'_>,
     broker: BrokerReference,
@@ -103,8 +103,8 @@ fn move_off_demoted_broker(context: &DecisionContext<'_>, draft: &mut Draft, id:
     }
 }
 
-/// Whether the `stopping` broker should wait, because one of its ISRs would become too small unless a
-/// demoted broker rejoins first.
+/// Whether the `stopping` broker should delay its shutdown until a demoted broker has rejoined an ISR. That is the case
+/// if the ISR would otherwise become too small.
 pub fn awaits_demoted_broker(
     image: &MetadataImage,
     stopping: BrokerId,

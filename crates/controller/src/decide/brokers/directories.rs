@@ -66,8 +66,9 @@ fn with_failed(before: &BrokerRegistration, failed: &[DirectoryId]) -> Option<Br
     (after != *before).then_some(after)
 }
 
-/// Records which log directory holds each of a broker's replicas. A replica that is reported in a failed directory
-/// leaves the ISR and ELR now, because its location may have been unknown when the directory failed.
+/// Records which log directory holds each of a broker's replicas. If that directory has failed, the replica also leaves
+/// the ISR and ELR. The controller may not have removed it at the time of the failure, because it did not know the
+/// replica's directory yet.
 pub(in crate::decide) fn assign(
     context: &DecisionContext<'_>,
     request: &AssignDirectories,

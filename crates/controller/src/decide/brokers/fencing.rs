@@ -139,7 +139,8 @@ pub(in crate::decide) fn unfence(
     Ok(draft.finish(()))
 }
 
-/// Retries the elections of these partitions, after brokers have reported their logs or an election timeout has passed.
+/// Retries the leader elections of these partitions. Called after brokers have reported the state of their logs, or
+/// after an election timeout.
 pub(in crate::decide) fn elect_again(context: &DecisionContext<'_>, partitions: &[TopicIdPartition]) -> Decision<()> {
     let image = context.image;
     let leaderless = partitions.iter().filter(|at| image.partition(**at).is_some_and(|state| state.leader.is_none()));

@@ -9,8 +9,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 use super::registration::RegisterBroker;
 use crate::decide::context::{BrokerReports, Decision, DecisionContext, Draft};
 
-/// The maximum number of a broker's former log directories whose generations stay in the metadata. The generations are
-/// kept to detect whether a directory that comes back is an outdated copy.
+/// How many former log directories of a broker keep their generation in the metadata. If such a directory comes back,
+/// its generation shows whether it is an outdated copy.
 const MAX_ABSENT_DIRECTORIES: usize = 64;
 
 /// The highest generations that a broker's directories are known to have reached.
@@ -23,8 +23,8 @@ fn remembered(image: &MetadataImage, reports: &dyn BrokerReports, id: BrokerId) 
     remembered
 }
 
-/// Records any new log directory generations that brokers have reported. When one broker is fenced or unfenced, the
-/// generations of all brokers are recorded, because the quorum may be unavailable by the time the other brokers stop.
+/// Records any new log directory generations that brokers have reported. Runs when a broker is fenced or unfenced. It
+/// covers all brokers, because the quorum may be unavailable by the time the other brokers stop.
 pub(super) fn record(context: &DecisionContext<'_>, draft: &mut Draft) {
     for id in context.image.brokers.keys() {
         record_broker(context, draft, *id);

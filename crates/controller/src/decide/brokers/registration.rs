@@ -51,7 +51,8 @@ pub struct RegisterBroker {
     pub log_durability: Durability,
     /// Whether the broker's server.properties cordons all its log directories.
     pub is_cordoned: bool,
-    /// The generations of the online log directories. Brokers of earlier releases send none.
+    /// The generation of each online log directory: a counter that reveals a restore from an older copy. Brokers of
+    /// earlier releases send none.
     pub generations: Generations,
 }
 
@@ -189,8 +190,9 @@ fn check(context: &DecisionContext<'_>, request: &RegisterBroker) -> Result<(), 
     {
         return invalid(format!("the registration of broker {id} exceeds the size limits"));
     }
-    // If the broker does not list one of Kafka's features at all, assume that it supports the finalized level. Features
-    // that need every broker stay disabled meanwhile: see `features::brokers_without`.
+    // If the broker does not list one of Kafka's features at all, assume that it supports the finalized level. A
+    // feature that involves several brokers stays off while such a broker is registered: see
+    // `features::brokers_without`.
     let kafkas = context.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
     let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
     let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
@@ -270,8 +272,8 @@ fn withdraw_replicas(
         let Some(state) = context.image.deleted_partition(at) else { continue };
         let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
             ReplicaState::Kept => false,
-            // Keep a possibly incomplete replica if no other replica has the deleted partition's records, just as a
-            // live partition keeps its last known leader.
+            // The replica may be incomplete. Keep it only if no other replica has the deleted partition's records, just
+            // as a live partition keeps its last known leader.
             ReplicaState::Unsure | ReplicaState::Detached | ReplicaState::Stale => state.holders().len() > 1,
             ReplicaState::Lost => true,
         };
@@ -311,8 +313,8 @@ fn replica_state(
         return ReplicaState::Lost;
     }
     if directory_is_gone && !some_failed {
-        // A replica whose directory is not recorded is treated as lost, because the controller could not tell whether a
-        // returning directory holds it.
+        // If the metadata does not say which directory held the replica, treat the replica as lost. Even if a missing
+        // directory returned, the controller could not tell whether the replica is in it.
         return if known == DirectoryId::ZERO { ReplicaState::Lost } else { ReplicaState::Detached };
     }
     if losses.stale.contains(&known) || (known == DirectoryId::ZERO && !losses.stale.is_empty()) {

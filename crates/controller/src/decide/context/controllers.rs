@@ -12,8 +12,8 @@ use raftsman_types::BrokerId;
 pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
 
 impl Controllers {
-    /// Returns an error message if a controller prevents this feature level from being finalized. A controller that
-    /// does not respond is judged by its stored registration.
+    /// Returns an error message if a controller prevents this feature level from being finalized. If a controller does
+    /// not respond, the features in its stored registration are used.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
         // Only `raftsman.metadata.version` adds record types. Any level of Kafka's own features is therefore safe, even
         // for a controller whose supported features are unknown.

@@ -21,12 +21,12 @@ impl<R> Decision<R> {
     }
 }
 
-/// The size at which a draft starts a new entry. The limit leaves space for earlier decisions that share the entry, so
-/// that the entry stays within 256 KiB.
+/// The size at which a draft starts a new log entry. Records of earlier requests may share the entry, so this limit
+/// leaves space for them within the total of 256 KiB.
 const DRAFT_BYTES: usize = 160 * 1024;
 
-/// The entry size limit within [`Draft::as_one_entry`], which keeps the changes of one topic atomic. The value is below
-/// the 8 MiB limit of a message between controllers.
+/// The maximum size of a log entry written by [`Draft::as_one_entry`], which keeps the changes to one topic atomic. The
+/// value is below the 8 MiB limit of a message between controllers.
 const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
 /// Collects the metadata records for one request and groups them into log entries. Each record is also applied to a

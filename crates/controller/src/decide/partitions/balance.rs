@@ -21,8 +21,9 @@ use super::election::change_between;
 use super::reassignment::{cancel_reassignment, maybe_complete_reassignment, start_reassignment, target_replicas};
 use crate::decide::context::{Decision, DecisionContext, Draft};
 
-/// The maximum number of concurrent moves that copy from one broker, and separately, that copy to one broker. The moves
-/// share the broker's replication throttle, so with too many moves the new replicas would never catch up.
+/// The maximum number of concurrent moves that copy from one broker. The same limit applies separately to moves that
+/// copy to one broker. The moves share the broker's replication throttle, so with too many moves the new replicas would
+/// never catch up.
 pub const MAX_MOVES_PER_BROKER: usize = 10;
 /// The maximum number of concurrent moves in a cluster of any size. At this limit, the value of `balancer.moves` still
 /// fits into a Kafka protocol string, even with the longest topic names.

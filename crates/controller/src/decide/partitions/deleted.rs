@@ -1,7 +1,7 @@
 //! Retains deleted topics so that they can be undeleted, and tracks which brokers still have their records.
 //!
-//! When a topic with remote logs expires, its object storage prefix is marked as abandoned in the metadata. The mark is
-//! removed once a broker reports that it has deleted the objects.
+//! When a deleted topic with remote logs expires, its object storage prefix is marked as abandoned in the metadata. The
+//! mark is removed once a broker reports that it has deleted the objects.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,16 +23,18 @@ use crate::decide::context::{
 /// limit, the oldest deleted topics expire early.
 const MAX_KEPT_TOPICS: usize = 1_000;
 const MAX_KEPT_PARTITIONS: usize = 50_000;
-/// The maximum number of deleted topics' object storage prefixes that await cleanup. Further prefixes are not tracked,
-/// so their objects are never deleted. The limit is reached only if object storage fails for a long time.
+/// The maximum number of object storage prefixes that await cleanup after their topics were deleted. Further prefixes
+/// are not tracked, so their objects are never deleted. The limit is reached only if object storage fails for a long
+/// time.
 const MAX_ABANDONED_PREFIXES: usize = 100_000;
 
 /// A broker's report that data of deleted topics is gone, either from its disks or from object storage.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReportRemovals {
     pub sender: BrokerReference,
-    /// The sender's replicas whose files are gone, in topics that are deleted or were undeleted. An entry is ignored if
-    /// its partition epoch is outdated, because the sender may have replicated the records again in the meantime.
+    /// The replicas whose files the sender has lost. Their topics are deleted, or have been undeleted since. An entry
+    /// is ignored if its partition epoch is outdated, because the sender may have replicated the records again in the
+    /// meantime.
     pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
     /// Deleted topics whose objects the sender has finished removing from object storage.
     pub emptied: Vec<TopicId>,

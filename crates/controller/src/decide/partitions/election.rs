@@ -66,8 +66,8 @@ impl Election<'_> {
         Some(change)
     }
 
-    /// Returns the ISR size at or above which the ELR is cleared. If the ELR feature is disabled, that size is 1, so
-    /// that only the last in-sync replicas stay eligible, as before KIP-966.
+    /// Returns the ISR size at or above which the ELR is cleared. If the ELR feature is disabled, returns 1. The ELR
+    /// then holds only the last members of an ISR that has become empty, which matches the behavior before KIP-966.
     fn effective_min_isr(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
         let image = self.draft.image();
         let level = image.features.get(features::ELIGIBLE_LEADER_REPLICAS_VERSION).copied().unwrap_or(0);
@@ -137,9 +137,9 @@ impl Election<'_> {
         candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
     }
 
-    /// Returns a candidate's sort key, where the lowest is the best. Brokers that have just rejoined the cluster rank
-    /// last, ordered by broker epoch, because clients take several seconds to reconnect to them. Among the other
-    /// brokers, demoted brokers rank last, and brokers that lead fewer partitions rank first.
+    /// Returns a candidate's sort key, where the lowest is the best. The order is: brokers that are not demoted, then
+    /// demoted brokers, each by fewest leaderships. Brokers that have just rejoined the cluster come last, by broker
+    /// epoch, because clients take several seconds to reconnect to them.
     fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
         if (self.context.is_just_back)(id) {
             (true, self.draft.image().broker_epoch(id), false, 0)

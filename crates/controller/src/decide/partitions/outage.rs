@@ -27,8 +27,8 @@ const FAILED_BROKER_TIMEOUT: Duration = Duration::from_secs(10);
 /// `unclean.recovery.timeout.ms`.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The delays after which the controller retries a leaderless partition's election, measured from the partition's last
-/// log report. Must be in ascending order.
+/// The controller retries a leaderless partition's election after each of these delays, measured from the partition's
+/// last log report. Must be in ascending order.
 pub const ELECTION_TIMEOUTS: [Duration; 4] =
     [SECOND_CANDIDATE_TIMEOUT, RUNNING_BROKER_TIMEOUT, FAILED_BROKER_TIMEOUT, MAINTENANCE_TIMEOUT];
 
@@ -76,9 +76,9 @@ impl<'a> Outage<'a> {
         witnesses.map(|(witness, _)| witness)
     }
 
-    /// Looks for a leader in four stages: the ELR, the last known leader, `elect_after_rollback`, and an unclean
-    /// election. The first stage that has a candidate decides. Returns `None` if there is no candidate, or if the
-    /// deciding stage has to wait for other brokers.
+    /// Looks for a leader in four stages: the ELR, the last known leader, the most complete replica after a rollback of
+    /// log directories, and an unclean election. The first stage that has a candidate decides. Returns `None` if there
+    /// is no candidate, or if the deciding stage has to wait for other brokers.
     pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
         let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
         if !eligible.is_empty() {
@@ -190,9 +190,9 @@ impl<'a> Outage<'a> {
         absent.any(|id| self.may_return(*id, awaited.contains(id), best))
     }
 
-    /// Whether the election must wait for more log reports, or for one of the brokers in `better`, which have more
-    /// complete logs, to be unfenced. An unclean election that an operator forces waits only for the log reports of
-    /// `candidates`.
+    /// Whether the election must wait, either for more log reports or for a broker in `better` to be unfenced. `better`
+    /// lists the brokers with more complete logs. If an operator forces an unclean election, it waits only for the log
+    /// reports of `candidates`.
     fn must_wait(&self, candidates: &[BrokerId], better: &[BrokerId]) -> bool {
         if self.wanted.is_immediate || self.has_unsupported(candidates) {
             return false;

@@ -62,15 +62,15 @@ impl GroupCommit {
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Estimates how long a flush takes: the time that the current flush has been running, or the duration of the last
-    /// flush if that is longer and ended within `MAX_SAMPLE_AGE`.
+    /// Estimates how long a flush takes, as the longer of two times: how long the current flush has been running, and
+    /// how long the last flush took. The last flush is ignored if it ended more than `MAX_SAMPLE_AGE` ago.
     pub fn expected_flush_time(&self) -> Duration {
         let last = self.times.lock().unwrap_or_else(PoisonError::into_inner).last.clone();
         let recent = last.filter(|flush| flush.end.elapsed() < MAX_SAMPLE_AGE);
         recent.map_or(Duration::ZERO, |flush| flush.end - flush.start).max(self.flush_duration())
     }
 
-    /// Returns when everything written so far is on the disk.
+    /// Waits until everything written so far is on the disk.
     pub async fn wait_for_flush(&self) -> io::Result<()> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.flush(move |result| {

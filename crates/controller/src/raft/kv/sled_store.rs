@@ -135,8 +135,8 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     let started = Instant::now();
     loop {
         match open_guarded(path) {
-            // Retry while the file lock is held. sled reports that as `ErrorKind::Other`, which no operating system
-            // error has.
+            // Retry while the file lock is held. sled reports a held lock as `ErrorKind::Other`. Operating system
+            // errors never have that kind.
             Err(error) if error.kind() == io::ErrorKind::Other && started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }

@@ -42,8 +42,8 @@ impl Quorum {
     }
 
     /// Returns the configured controllers that should be voters but are not, with their addresses. Returns nothing
-    /// unless this controller is both the leader and a voter, because only such a controller's configuration determines
-    /// the voters.
+    /// unless this controller is both the leader and a voter. The configuration of any other controller has no effect
+    /// on the voters.
     pub fn absent_voters(&self, state: &QuorumState) -> BTreeMap<BrokerId, String> {
         let members = |id: BrokerId| state.members.iter().filter(move |member| member.node.node_id == id);
         let is_voter = |id| members(id).any(|member| member.is_voter);

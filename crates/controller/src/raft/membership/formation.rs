@@ -89,8 +89,8 @@ impl LastingError {
 }
 
 impl Quorum {
-    /// Joins or forms a cluster, and then keeps this controller a member at its current address. `configured` is the
-    /// cluster id in `meta.properties`. If it is set, this controller does not join a cluster with another id.
+    /// Joins or forms a cluster, and afterwards keeps this controller's membership and address up to date. `configured`
+    /// is the cluster id in `meta.properties`. If it is set, this controller does not join a cluster with another id.
     pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
         let mut search = Search::new();
         let membership = async {
@@ -125,8 +125,8 @@ impl Quorum {
         }
         let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
         let mut others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
-        // Sort the members of the most recently re-formed quorum (`raftsman quorum reform`) first, so that this
-        // controller does not join the quorum that was replaced.
+        // If `raftsman quorum reform` has replaced the quorum, members of the old quorum may still respond. Sort the
+        // members of the newest quorum first, so that this controller joins that one.
         others.stable_sort_by_key(|other| std::cmp::Reverse((other.log.reformed_at_ms, other.log.leads)));
         if let Some(member) = others.iter().find(|other| other.is_member()) {
             self.join_cluster_of(member, &others, configured, search).await?;
@@ -269,9 +269,9 @@ impl Quorum {
         }
     }
 
-    /// Handles a candidate's request for a promise to form a cluster only with that candidate. Returns whether the
-    /// promise is granted. An earlier promise can be replaced only by the candidate that received it, because a new
-    /// request proves that the candidate has abandoned its earlier attempt.
+    /// Handles a candidate's request that this controller promise to form a cluster only with that candidate. Returns
+    /// whether the promise is granted. Only the candidate that holds an earlier promise can replace it, because its new
+    /// request proves that it has abandoned the earlier attempt.
     pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
         if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
             return Ok(false);
@@ -306,8 +306,8 @@ impl Quorum {
         }
         let joined = Binding { cluster_id: cluster_id.as_str().into(), promised_to: None };
         let promise_is_void = |promised_to: RaftId| {
-            // If the candidate that received this controller's promise has joined this cluster, it never formed its own
-            // cluster, so the promise no longer applies.
+            // This controller has promised to form a cluster only with the candidate `promised_to`. If that candidate
+            // has joined `member`'s cluster, it never formed its own, so the promise no longer applies.
             others.iter().any(|o| o.raft_id == promised_to && o.cluster_id.as_deref() == Some(&cluster_id))
         };
         let own_id = self.identity.raft_id();

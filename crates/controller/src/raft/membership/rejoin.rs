@@ -1,5 +1,5 @@
 //! Keeps this controller in its quorum. The controller periodically verifies its metadata directory, and asks to join
-//! again if the quorum has a leader that does not contact it.
+//! again if the quorum has a leader but that leader does not contact this controller.
 
 use std::sync::Arc;
 use std::time::Duration;

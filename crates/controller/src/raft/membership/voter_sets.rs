@@ -33,8 +33,8 @@ pub(in crate::raft) fn awaits_promotion(
     (is_listed && !votes) || voters.iter().any(|id| *id != raft_id)
 }
 
-/// Returns the membership change, if any, that promotes or removes a learner that awaits promotion. `alive` holds the
-/// members that respond.
+/// Decides whether to promote or remove a learner that awaits promotion, and returns the membership change, if any.
+/// `alive` holds the members that respond.
 pub(super) fn change_for_learner(
     membership: &Membership,
     learner: RaftId,
@@ -44,9 +44,9 @@ pub(super) fn change_for_learner(
     let replaced = voters_of(membership, membership.get_node(&learner)?.node_id);
     match (alive.contains(&learner), replaced.is_disjoint(alive)) {
         (false, false) => Some(ChangeMembers::RemoveNodes([learner].into())),
-        // Promote the learner only if a majority is alive to commit the change now. A change that stays uncommitted
-        // depends on the learner's acknowledgement, which never arrives if the learner's node restarts with its
-        // original disk and Raft id.
+        // Promote the learner only if a majority is alive to commit the change now. Otherwise the change would stay
+        // pending and need the learner's acknowledgement later. That acknowledgement would never arrive if the
+        // learner's node restarted with its original disk and Raft id.
         (true, true) if has_caught_up && is_majority(membership, |id| alive.contains(&id)) => {
             let kept = membership.voter_ids().filter(|id| !replaced.contains(id));
             Some(ChangeMembers::ReplaceAllVoters(kept.chain([learner]).collect()))

@@ -192,7 +192,7 @@ impl Quorum {
     }
 
     async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
-        // Read the outcome from the metrics: a leader that removes itself may get no response even on success.
+        // Read the outcome from openraft's metrics: a leader that removes itself may get no response even on success.
         let is_made = |metrics: &Metrics| {
             let stored = &metrics.membership_config;
             *stored.log_id() <= metrics.last_applied && *stored.membership().get_joint_config() == [voters.clone()]

@@ -20,7 +20,8 @@ struct ContactState {
 pub(crate) struct Contact {
     pub responded_at: Option<Instant>,
     pub caught_up: Option<Instant>,
-    /// The leader's vote, which identifies its leadership, and the last entry that the member acknowledged under it.
+    /// The last entry that the member acknowledged, and the leader's vote at that time. The vote identifies the
+    /// leadership during which the entry was acknowledged.
     matched: Option<(Vote, LogId)>,
 }
 

@@ -31,7 +31,8 @@ pub(in crate::raft) struct Description {
     pub cluster_id: Option<String>,
     /// The leader that the controller knows of.
     pub leader: Option<(RaftId, QuorumNode)>,
-    /// The controller's `controller.quorum.voters`, or its initial controllers while its log is empty.
+    /// The node ids in the controller's `controller.quorum.voters`. While its log is empty, these are instead the ids
+    /// of the initial voters.
     pub listed: BTreeSet<BrokerId>,
     /// The supported features. Empty if the controller's release does not report them.
     pub features: Vec<FeatureRange>,
@@ -93,8 +94,8 @@ impl Quorum {
         self.describe(addresses).await
     }
 
-    /// Returns the address at which member `id` responds, out of its known addresses. If it responds at none, returns
-    /// `AddressBook::address_of`.
+    /// Returns the known address at which member `id` responds. If the member responds at none of its addresses,
+    /// returns the address to try next.
     pub(in crate::raft) async fn locate(&self, id: RaftId, node: &QuorumNode) -> String {
         let addresses = self.all_addresses_of([node]);
         let responses = if addresses.len() > 1 { self.describe(addresses).await } else { Vec::new() };

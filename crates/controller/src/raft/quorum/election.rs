@@ -133,7 +133,7 @@ impl Quorum {
         self.feed.image().is_demoted(leader.node_id) && !self.is_demoted()
     }
 
-    /// Returns when this member should replace a demoted leader, but not before `earliest`.
+    /// Waits until this member should replace a leader that is demoted for being slow. Waits at least until `earliest`.
     async fn wait_until_handover_due(&self, leader: &QuorumNode, earliest: Instant) {
         tokio::time::sleep_until(earliest).await;
         let mut versions = self.feed.watch_version();
@@ -317,7 +317,7 @@ impl Quorum {
         None
     }
 
-    /// Starts an election now, unless this controller's `Participation` forbids it to be a candidate.
+    /// Starts an election now, unless this controller is currently not allowed to be a candidate (see `Participation`).
     pub(super) async fn elect(&self) {
         if self.may_campaign()
             && let Err(error) = self.raft.trigger().elect().await
@@ -326,7 +326,7 @@ impl Quorum {
         }
     }
 
-    /// Starts an election immediately if this controller loses its leadership and knows no other leader, instead of
+    /// If this controller loses its leadership and knows no other leader, starts an election immediately instead of
     /// waiting for Raft's election timeout. A node that is demoted for being slow starts no such election, so that
     /// another node wins.
     pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {

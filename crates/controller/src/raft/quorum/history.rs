@@ -63,10 +63,10 @@ pub(super) fn contradict(a: LogId, b: LogId) -> bool {
     (a.index <= b.index && a.leader_id > b.leader_id) || (a.index >= b.index && a.leader_id < b.leader_id)
 }
 
-/// Checks whether the local log contains another member's committed entry `theirs`, is behind that entry, or has
+/// Compares the local log with another member's committed entry `theirs`: the log contains it, is behind it, or has
 /// diverged. `committed` is the last local committed entry, and `stored` is the local entry at the index of `theirs`.
-/// Checksums are compared as well as log ids, because a member restored from an old disk can lead the same term twice,
-/// and write different entries with the same log id.
+/// Equal log ids are not enough, so checksums are compared too: a member restored from an old disk can lead the same
+/// term twice, and write different entries with the same log id.
 fn compare(committed: Option<LogId>, stored: Option<pb::Checkpoint>, theirs: pb::Checkpoint) -> Comparison {
     let Some(log_id) = theirs.log_id.as_ref().map(log_id_from_pb) else { return Comparison::Compatible };
     let is_same = |stored: pb::Checkpoint| {

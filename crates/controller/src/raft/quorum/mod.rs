@@ -122,8 +122,8 @@ fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
     let config = Config {
         cluster_name: "raftsman".to_owned(),
         heartbeat_interval: timings.heartbeat_ms,
-        // Disable openraft's heartbeats, which would be too infrequent when its clock is slowed down. `send_heartbeats`
-        // sends them instead.
+        // Disable openraft's heartbeats, and use `send_heartbeats` instead. The `distance` module slows openraft's
+        // clock down for distant controllers, which would make openraft's heartbeats too infrequent.
         enable_heartbeat: false,
         // `verification` enables elections once the metadata directory is verified.
         enable_elect: false,
@@ -278,8 +278,8 @@ impl Quorum {
         }
     }
 
-    /// Sends heartbeats while this controller is the leader. This replaces openraft's own heartbeats, which would be
-    /// too infrequent when its clock is slowed down.
+    /// Sends heartbeats while this controller is the leader. openraft's own heartbeats would be too infrequent when its
+    /// clock is slowed down for distant controllers.
     ///
     /// No heartbeats are sent while the metadata store is stalled, so that the other voters elect a new leader. The
     /// stall needs an explicit check, because Raft keeps running unless it is itself waiting for the stuck flush.
@@ -294,8 +294,8 @@ impl Quorum {
         }
     }
 
-    /// Detects a stalled metadata store. If a flush takes as long as the other controllers need to elect a new leader,
-    /// this controller stops acting as the leader and reports no leader until the flush completes.
+    /// Detects a stalled metadata store: a flush that has lasted long enough for the other controllers to elect a new
+    /// leader. Until that flush completes, this controller does not act as the leader, and reports no leader.
     pub async fn watch_store(self: Arc<Quorum>) {
         loop {
             let waited = self.log.flush_duration();

@@ -82,9 +82,9 @@ impl Own<'_> {
             .iter()
             .filter(|response| self.cluster_id.is_some() && response.cluster_id.as_deref() == self.cluster_id)
             .partition(|response| response.raft_id == self.raft_id);
-        // Another process with this controller's Raft id runs on a copy of the same metadata directory. This process is
-        // the one to stop if it is still `Unverified`, or if the other process responds at this controller's advertised
-        // address.
+        // If another process has this controller's Raft id, one of the two runs on a copy of the metadata directory.
+        // This process must stop if it is still `Unverified`, or if the other process responds at this controller's
+        // advertised address.
         let is_original = |other: &&Description| {
             other.log.process_id != self.log.process_id
                 && (self.participation == Participation::Unverified || other.address == self.address)
@@ -146,7 +146,8 @@ impl Own<'_> {
         if self.may_start_election(peers) { Participation::Full } else { Participation::Unverified }
     }
 
-    /// Whether an unverified voter without a leader has heard enough from its peers to start an election.
+    /// Whether this controller has heard enough from its peers to start an election, while it is `Unverified` and knows
+    /// no leader.
     fn may_start_election(&self, peers: &[&Description]) -> bool {
         if !self.has_majority(peers) {
             return false;
@@ -166,9 +167,9 @@ impl Own<'_> {
         is_majority(&self.membership, |id| id == self.raft_id || peers.iter().any(|it| it.raft_id == id))
     }
 
-    /// Whether every voter in `log` has responded. A node that responds under a new Raft id stands in for its old id if
-    /// `log` lists the new id as a member. That is safe because the leader that added the new id had all entries that
-    /// were committed under the old id.
+    /// Whether every voter in `log` has responded. If a node responds under a new Raft id that `log` lists as a member,
+    /// the response also counts for the node's old id. That is safe because the leader that added the new id had all
+    /// entries that were committed under the old id.
     fn all_respond(&self, log: &LogReport, peers: &[&Description]) -> bool {
         let running = peers.iter().map(|it| (it.raft_id, it.node.node_id)).chain([(self.raft_id, self.node_id)]);
         log.voters.iter().all(|voter| {

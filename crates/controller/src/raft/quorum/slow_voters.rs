@@ -1,4 +1,4 @@
-//! Keeps the quorum working while its majority depends on a voter with a slow disk.
+//! Keeps the quorum working while it cannot form a majority without a voter that has a slow disk.
 //!
 //! A voter responds to a vote or an append only after a flush. Raft's timeouts are therefore extended according to the
 //! flush time of the fastest majority of voters. A slow voter outside that majority has no effect on the timeouts.
@@ -51,8 +51,8 @@ impl Quorum {
         self.update_pace();
     }
 
-    /// Polls the voters for their flush times, but only while one of these conditions holds: there is no leader, the
-    /// majority's acknowledgements are late, or the majority's disks are known to be slow.
+    /// Polls the voters for their flush times, but only while one of these conditions holds: there is no leader, a
+    /// majority of voters is slow to acknowledge, or every majority is known to include a slow disk.
     pub async fn measure_flush_times(self: Arc<Quorum>) {
         let late = 3 * self.heartbeat_interval();
         let is_due = |metrics: &Metrics| {

@@ -120,7 +120,7 @@ impl Quorum {
         }
     }
 
-    /// Returns when a member last responded and when it was last caught up. Only the leader tracks these times.
+    /// Returns the times at which a member last responded and was last caught up. Only the leader tracks these times.
     pub fn contact(&self, member: &Member) -> Contact {
         self.contacts.of(member.raft_id)
     }

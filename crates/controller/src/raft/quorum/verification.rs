@@ -35,15 +35,16 @@ pub(in crate::raft) struct Verification {
     leader_heard: parking_lot::Mutex<Option<Instant>>,
     /// When a majority of the voters first responded. The `GRACE` period starts then.
     majority_since: OnceLock<Instant>,
-    /// Whether the leader's `controller.quorum.voters` lacks this node, so that the leader will not promote it.
+    /// Whether this node is missing from the leader's `controller.quorum.voters`. If so, the leader will not make it a
+    /// voter.
     is_unlisted: AtomicBool,
     /// The controllers that `raftsman quorum reform` excluded from this quorum, but that are still running.
     pub former_members: parking_lot::Mutex<Vec<Description>>,
-    /// Triggers a verification. It is notified when another controller has committed entries that this controller
-    /// lacks.
+    /// Triggers a log comparison with the other controllers. Notified when another controller has committed entries
+    /// that this controller lacks.
     pub is_due: Notify,
-    /// A peer that knows the current leader, used to find where to send a rejoin request. It is set only while no
-    /// leader contacts this controller.
+    /// A peer that knows the current leader, and so can tell this controller where to send a rejoin request. Set only
+    /// while no leader contacts this controller.
     pub leader_known_to: watch::Sender<Option<Description>>,
 }
 
@@ -253,7 +254,8 @@ impl Quorum {
     }
 
     /// Checks a leader's request before it is passed to Raft. `log_ids` identifies the entries in the request. Returns
-    /// `None` to pass the request on, or a higher vote to reject it with if the leader must win another election first.
+    /// `None` if the request may be passed on. If the leader must first win another election, returns a higher vote,
+    /// with which the caller rejects the request.
     ///
     /// # Errors
     /// This controller is stopping, because the leader's log contradicts a locally committed entry, or because of an
@@ -287,8 +289,8 @@ impl Quorum {
             (Some(_), outdated @ Participation::Outdated { .. }) => outdated,
             (Some(_), _) => Participation::Outdated { newest: None },
         });
-        // This controller has lost entries, so it may also have lost a vote for a later leader. Force a new election,
-        // unless the sender became leader after the lost entries were written.
+        // A controller that has lost log entries may also have forgotten that it voted for a newer leader than the
+        // sender. Force a new election, unless the sender became leader after the lost entries were written.
         if let Some(lost) = lost.filter(|lost| vote.leader_id <= lost.leader_id) {
             return Ok(Some(vote_after(lost.leader_id.term)));
         }
@@ -308,8 +310,8 @@ impl Quorum {
         if let Some(failure) = self.watch_failure().borrow().clone() {
             return Err(failure);
         }
-        // Allow the vote while this controller is `Unverified`, because the candidate may be able to reach a majority
-        // that this controller cannot reach.
+        // Allow the vote even if this controller has not heard from a leader or a majority since startup
+        // (`Unverified`). The candidate may be able to reach a majority that this controller cannot reach.
         let participation = self.participation();
         if participation != Participation::Unverified && !participation.supports(request.last_log_id) {
             return Err("this controller abstains until it has caught up".to_owned());

@@ -1,9 +1,8 @@
 //! Tracks the last log entry that each member has acknowledged. If a member's log ends before that entry, the log has
 //! been rolled back, for example to a volume snapshot.
 //!
-//! The leader records the last committed entry that each member has acknowledged, and sends this table to all members.
-//! Committed entries are never truncated, so a member's log ends before its entry in the table only if the member has
-//! lost data.
+//! The leader keeps a table of the last committed entry that each member has acknowledged, and sends it to all members.
+//! Committed entries are never truncated, so a member that lacks its recorded entry must have lost data.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -44,8 +44,8 @@ pub(crate) enum IdentityError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub cluster_id: Arc<str>,
-    /// The controller to which this controller has promised its help in forming the cluster, possibly itself. `None` if
-    /// this controller joined an existing cluster instead.
+    /// The controller that this controller has promised to help form the cluster. It may be this controller itself.
+    /// `None` if this controller joined an existing cluster instead.
     pub promised_to: Option<RaftId>,
 }
 
@@ -146,8 +146,8 @@ impl Identity {
         self.reformed_at_ms.load(Ordering::Relaxed)
     }
 
-    /// Stores the time at which the quorum was last re-formed, as reported by the leader, if it is later than the
-    /// stored time. The write is flushed together with the leader's first entry.
+    /// Stores `ms`, the time of the quorum's last re-formation according to the leader. Does nothing unless `ms` is
+    /// later than the stored time. The write is flushed together with the leader's first entry.
     ///
     /// # Errors
     /// The store cannot be written.

@@ -138,7 +138,7 @@ impl SnapshotProgress {
         SnapshotProgress(Arc::new(watch::Sender::new(Ok(index))))
     }
 
-    /// Returns when the entry with this index is in a snapshot on the disk.
+    /// Waits until a snapshot on disk covers the log entry with this index.
     ///
     /// # Errors
     /// The snapshot could not be installed.

@@ -98,7 +98,8 @@ impl StoppedController {
     /// The store cannot be read or written.
     pub(in crate::raft) async fn reform(mut self, own: QuorumNode, now_ms: u64) -> io::Result<()> {
         let Storage { identity, log, state_machine, feed, .. } = &mut self.0;
-        // A salvaged directory has an empty store, so the cluster id is restored from the image.
+        // After a corrupt directory was recovered (see `salvage`), its store is empty. Restore the cluster id from the
+        // image in that case.
         let binding = feed.image().cluster_id.map(|cluster_id| Binding { cluster_id, promised_to: None });
         identity.rebind(|stored| binding.filter(|_| stored.is_none())).await?;
         let (in_snapshot, _) = state_machine.applied_state().await.map_err(io::Error::other)?;

@@ -115,7 +115,8 @@ async fn everything_is_there_after_reopening() {
     assert_eq!(limited.len(), 2, "both fit into one message");
 }
 
-/// sled moves large pages from its main file to `blobs/`, which it never flushes. A power failure could lose them.
+/// sled stores large pages in `blobs/` instead of its main file, and never flushes `blobs/`. A power failure could lose
+/// those pages.
 #[tokio::test]
 async fn entries_of_any_size_stay_in_sleds_file() {
     let home = tempfile::tempdir().unwrap();

@@ -48,8 +48,8 @@ async fn a_majority_elects_without_a_timeout_and_in_a_new_term() {
     assert!(after.is_none() || after > before, "{after:?} after {before:?}");
 }
 
-/// The leader needs the restored voter for a majority, but has recorded entries as acknowledged that this voter no
-/// longer has.
+/// The restored voter has lost entries that it had acknowledged to the leader. The leader needs this voter for a
+/// majority.
 #[tokio::test(flavor = "multi_thread")]
 async fn one_of_two_voters_is_restored_while_the_leader_runs() {
     let mut quorum = Quorum::long_timeout(2).all_started().await;

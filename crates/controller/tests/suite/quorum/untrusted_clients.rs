@@ -96,8 +96,8 @@ async fn a_full_listener_reserves_connections_for_voters_and_registered_brokers(
     quorum.until_whole().await;
     let node = &quorum.nodes[0];
     let to: SocketAddr = format!("{}:{}", node.host, node.port).parse().unwrap();
-    // Register a broker at 127.0.0.1, so that connections are reserved for that address. `client` itself holds one
-    // unreserved connection.
+    // Register a broker at 127.0.0.1, so that the listener reserves connection slots for that address. `client` itself
+    // occupies one unreserved slot.
     let mut client = node.client().await;
     register(&mut client, 1).await;
 

@@ -26,8 +26,8 @@ struct InitialDelay {
     newest_join: MonotonicTime,
 }
 
-/// How long the first join phase of an empty group waits for pending members if there is no initial rebalance delay. A
-/// pending member has received MEMBER_ID_REQUIRED (KIP-394) and rejoins immediately. If it missed this join phase, it
+/// If there is no initial rebalance delay, the first join phase of an empty group waits this long for pending members.
+/// A pending member has received MEMBER_ID_REQUIRED (KIP-394) and rejoins immediately. If it missed this join phase, it
 /// would have to wait for a whole second rebalance.
 const PENDING_MEMBER_WAIT: Duration = Duration::from_secs(1);
 

@@ -76,7 +76,7 @@ impl Group {
             reply.members = if reply.skip_assignment { self.joined_members() } else { Vec::new() };
         } else {
             // These versions cannot tell the leader to skip the assignment. Send the leader's previous member id
-            // instead, so that a restarted leader does not recognize itself and compute a new assignment.
+            // instead. A restarted leader then acts as a follower and computes no assignment.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
         ctx.reply(origin.request, Reply::JoinGroup(reply));

@@ -115,8 +115,8 @@ pub(in crate::groups) struct Committer<'a> {
 }
 
 impl ConsumerGroup {
-    /// Checks that the sender may commit offsets. If the commit is from an earlier epoch, returns the member, and the
-    /// caller must check each partition with `check_commit_of`. Otherwise returns `None`.
+    /// Checks that the sender may commit offsets. Returns the member only if the commit has an earlier member epoch.
+    /// The caller must then check each partition with `check_commit_of`.
     pub(in crate::groups) fn check_commit(&self, committer: Committer<'_>) -> Result<Option<&Member>, ErrorCode> {
         let Committer { member_id, epoch, instance_id, is_transactional, version } = committer;
         let is_no_member = epoch == -1 && member_id.is_empty() && instance_id.is_none();

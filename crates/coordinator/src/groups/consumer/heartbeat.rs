@@ -159,9 +159,9 @@ fn since_assignment(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// Returns the group's preferred heartbeat interval, which is short during a rebalance and grows afterwards. Returns
-/// `Duration::MAX`, which selects the configured interval, if frequent heartbeats would not speed up a rebalance, as in
-/// a group without partitions.
+/// Returns the group's preferred heartbeat interval, which is short during a rebalance and grows afterwards. If
+/// frequent heartbeats would not help, as in a group without partitions, returns `Duration::MAX`. That value selects
+/// the configured interval.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     let members = group.size();
     let oldest_classic = group.totals().classic_epochs.keys().next();

@@ -12,8 +12,8 @@ const LATE: Duration = Duration::from_millis(500);
 /// whose next heartbeats are due soonest.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct AssignmentHints<'a> {
-    /// The member whose request triggers the assignment. This member learns of its new partitions before the others,
-    /// from the response.
+    /// The member whose request triggers the assignment. It gets its new partitions in the response, before the other
+    /// members get theirs.
     pub sender: &'a Str,
     pub timers: &'a MemberTimers,
     /// Whether a departed member's partitions are still unassigned.

@@ -129,8 +129,8 @@ impl Groups {
         if reply.assignment.is_some() {
             return Some(now);
         }
-        // Do not restart the acknowledgement timeout. `named` can differ from the assignment because the member missed
-        // the last response.
+        // The response has no new assignment, so keep the acknowledgement timeout running from its earlier start. The
+        // reported partitions can differ from the assignment if the member missed the last response.
         match self.member_timers.last_response(MemberOf(&draft.id, member_id)) {
             Some(response) => response.unacknowledged_since,
             None => named.map(|_| now),
@@ -142,7 +142,8 @@ impl Groups {
         AssignmentHints { sender, timers: &self.member_timers, has_orphans: self.orphaned.contains(group_id) }
     }
 
-    /// Removes the group from `orphaned` once a new target assignment has reassigned the departed members' partitions.
+    /// Stops tracking the group as having partitions without an owner (`orphaned`), once a new target assignment has
+    /// reassigned the departed members' partitions.
     pub(super) fn forget_orphans(&mut self, draft: &Draft<'_>) {
         if draft.group.epoch() == draft.group.assignment_epoch() {
             self.orphaned.remove(&draft.id);
@@ -275,8 +276,9 @@ impl Groups {
         self.downgrade_to_classic_group(ctx, draft, None);
     }
 
-    /// Downgrades the group to a classic group if its only consumer protocol member is static and now rejoins with the
-    /// classic protocol. Called before the JoinGroup is handled. Returns whether the group is now classic.
+    /// Downgrades the group to a classic group if its last member on the consumer protocol is a static member that now
+    /// rejoins with the classic protocol. Called before the JoinGroup is handled. Returns whether the group is now
+    /// classic.
     pub(in crate::groups) fn maybe_downgrade_on_join(
         &mut self,
         ctx: &mut EventContext<'_>,

@@ -64,9 +64,9 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
     }
 }
 
-/// Adds members to each partition until it has as many as [`members_per_partition`] asks for. A new member thus takes
-/// load off all partitions, not just one. Among equally loaded candidates, prefers a member that reads a partition that
-/// already has enough members, because that member has spare capacity.
+/// Adds members to each partition until it has as many as [`members_per_partition`] asks for. A member that joins the
+/// group thus takes load off all partitions, not just one. If candidates are equally loaded, prefers one with spare
+/// capacity, which means that one of its partitions already has enough members.
 fn even_out(
     readers: &[Reader<'_>],
     counts: &BTreeMap<Uuid, i32>,

@@ -88,8 +88,8 @@ impl Groups {
         let members = draft.group.size();
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
-            // Return to the configured interval only gradually. If another member leaves soon, the remaining members
-            // learn of its partitions only with their next heartbeats.
+            // Lengthen the heartbeat interval to the configured value only gradually. Another member may leave soon,
+            // and its partitions reach the remaining members only with their next heartbeats.
             None => calming_interval(members, draft.since_assignment()),
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
@@ -168,8 +168,9 @@ impl Groups {
         ctx.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
-    /// Applies `change`, then responds with the topics for which partition leaders may have stored state for the group.
-    /// Adding a topic creates the group, so that its offsets can be set before its first member starts.
+    /// Applies `change` to the group's list of topics, and responds with that list. The list has every topic in which
+    /// the group may have stored share-partition state. Adding a topic creates the group if it is missing, so that the
+    /// group's offsets can be set before its first member starts.
     pub(in crate::groups) fn share_group_topics(
         &self,
         ctx: &mut EventContext<'_>,

@@ -46,8 +46,8 @@ fn a_further_member_relieves_all_partitions() {
                 assert_eq!(sharing, members.div_ceil(partitions as usize), "{assigned:?}");
             }
             if members == partitions as usize + 1 {
-                // No two members may have the same set of partitions (unless there is only one partition). Two members
-                // that share only with each other would pass no load to the new member.
+                // No two members may have the same set of partitions (unless there is only one partition). If two
+                // members shared their partitions only with each other, the new member would take none of their load.
                 assert_eq!(
                     BTreeSet::from_iter(&assigned).len(),
                     if partitions == 1 { 1 } else { members },

@@ -41,8 +41,8 @@ enum StartPosition {
 }
 
 impl Draft<'_> {
-    /// Records the subscribed topics and partitions that were created since the group's last epoch. Call this before
-    /// changing a subscription or bumping the group epoch.
+    /// Records which subscribed topics, and which partitions of subscribed topics, were created since the group's last
+    /// epoch. Call this before changing a subscription or bumping the group epoch.
     pub fn note_created_partitions(&mut self) {
         let names = self.group.subscribed_topics();
         let image = self.image;

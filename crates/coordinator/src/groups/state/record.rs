@@ -62,8 +62,8 @@ pub enum RecordKey {
     Streams(Str, streams::ChangeKey),
 }
 
-/// The part of a group that a record changes. A response waits only for uncommitted writes to the parts that it reads,
-/// so a heartbeat does not wait for offset commits.
+/// The part of a group that a record changes. A response is delayed only by uncommitted writes to the parts that it
+/// reads. For example, a heartbeat does not wait for offset commits.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// The group's generation or epoch, members and assignments.

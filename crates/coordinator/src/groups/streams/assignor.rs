@@ -45,9 +45,8 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Assigns each task to a member. Assigns the standbys of a stateful task to other processes, as far as there are
-/// enough processes. Returns each member's tasks in the order of `members`, with at most `warmups` warm-up tasks in
-/// total.
+/// Assigns each task to a member. Assigns the standbys of a stateful task to other processes, if there are enough
+/// processes. Returns each member's tasks in the order of `members`, with at most `warmups` warm-up tasks in total.
 pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
@@ -181,7 +180,8 @@ impl<'a> Assignment<'a> {
                 None => homeless.push(place),
             }
         }
-        // Break ties in load by a member's rank within its process, so that tasks spread across processes first.
+        // Among equally loaded members, choose the first thread of every process before the second thread of any, so
+        // that tasks spread across processes.
         let mut queue: BTreeSet<(usize, usize, usize)> = BTreeSet::new();
         for members in threads.values() {
             queue.extend(members.iter().enumerate().map(|(rank, member)| (shares.taken[*member], rank, *member)));
@@ -194,8 +194,9 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Keeps a stateful task on its previous holder if the new owner's state has not caught up. For the first `warmups`
-    /// such tasks, the new owner gets a warm-up task. The remaining tasks start warming up in later assignments.
+    /// Leaves a stateful task with its previous holder if the new owner's state has not caught up. For at most
+    /// `warmups` of these tasks, the new owner gets a warm-up task. The remaining tasks start warming up in later
+    /// assignments.
     fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
@@ -220,7 +221,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Returns the index of the best-ranked previous holder of the task whose [`Holding`] is `has`.
+    /// Returns the index of the best-ranked member that previously held the task in the way that `has` specifies.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
@@ -286,7 +287,7 @@ impl<'a> Assignment<'a> {
         holders.map(|holder| self.spread_over.iter().filter(|name| is_like(*holder, name)).count()).sum()
     }
 
-    /// The lowest `likeness` among the processes that do not have the task yet.
+    /// Returns the best (lowest) [`Self::likeness`] score among the processes that do not have the task yet.
     fn least_likeness(&self, place: &TaskId<'a>) -> usize {
         if self.spread_over.is_empty() {
             return 0;

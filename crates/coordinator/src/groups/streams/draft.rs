@@ -29,8 +29,8 @@ pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, StreamsGroup>,
     pub records: Vec<Record>,
-    /// Whether member state codes are written from 1, as in Kafka, instead of from 0, as in earlier Raftsman releases.
-    /// If false, each member keeps the numbering of its last record.
+    /// Whether member states are numbered from 1, as in Kafka. Earlier Raftsman releases numbered them from 0. If
+    /// false, each member keeps the numbering of its last record.
     writes_kafkas_numbers: bool,
 }
 
@@ -119,8 +119,8 @@ impl<'a> Draft<'a> {
             target: member.target.as_deref(),
             states: progress_of(id).map(|progress| progress.reached.as_slice()).unwrap_or_default(),
             caught_up: progress_of(id).map(|progress| progress.caught_up(acceptable_lag)).unwrap_or_default(),
-            // A new coordinator has no lag reports yet. A member with warm-up tasks must have sent such reports
-            // earlier.
+            // A new coordinator has no lag reports yet, so also count a member that has warm-up tasks. Only members
+            // that report their lag are given such tasks.
             reports_lag: progress_of(id).is_some_and(|progress| progress.ends.is_some())
                 || member.warmups().next().is_some(),
             tags: member.metadata.as_deref().map(|metadata| metadata.client_tags.as_slice()).unwrap_or_default(),

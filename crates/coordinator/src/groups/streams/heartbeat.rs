@@ -96,15 +96,15 @@ pub(super) fn apply_heartbeat(
     let is_delayed = !delay.is_zero();
     if is_behind && !is_delayed {
         match &survey.plan {
-            // The topology is not ready and no member's target has tasks, so the assignor need not run.
+            // The topology is not ready and the target assignment has no tasks, so the assignor need not run.
             Err(_) if draft.group.totals().owners == 0 => draft.finish_assignment(view.now.wall),
             plan => draft.assign(view, plan.as_ref().ok(), &|member_id| beat.progress_of(member_id)),
         }
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
-    // Resend the tasks if the member's epoch or reported tasks show that it missed a response. While a new assignment
-    // is delayed, a mismatch of tasks causes a resend only if the member has tasks to revoke.
+    // Resend the tasks if the member missed a response, which shows in a wrong epoch or in wrong reported tasks. While
+    // a new assignment is delayed, wrong tasks cause a resend only if the member has tasks to revoke.
     let has_others = || owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
     let is_urgent = !is_delayed || !current.revoking.is_empty();
     let has_new_tasks = !Arc::ptr_eq(&before, &current) && before.assigned != current.assigned;
@@ -140,8 +140,8 @@ pub(super) fn apply_heartbeat(
     Ok(HeartbeatOutcome { response, wanted_interval, missing, survey })
 }
 
-/// Whether a new group epoch is needed to promote a warm-up task: one of the sender's warm-up tasks has caught up, and
-/// no assignment is pending yet.
+/// Whether one of the sender's warm-up tasks has caught up while no assignment is pending. The group then needs a new
+/// epoch, so that the task can be promoted.
 fn has_warmed_up(group: &StreamsGroup, beat: MemberHeartbeat<'_>, acceptable_lag: i64) -> bool {
     let mut warmups = group.member(&beat.request.member_id).into_iter().flat_map(Member::warmups);
     group.epoch() == group.assignment_epoch()
@@ -226,8 +226,8 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
 }
 
 /// Returns the group's preferred heartbeat interval. The interval is short while the group rebalances or waits for
-/// internal topics. Afterwards it grows only gradually, so that a departed member's tasks move soon. Missing source
-/// topics do not shorten the interval, because clients wait only two heartbeat intervals for those topics to appear.
+/// internal topics. Afterwards it grows only gradually, so that the tasks of a member that leaves are reassigned soon.
+/// Missing source topics do not shorten the interval: clients give up on those topics after two intervals.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {

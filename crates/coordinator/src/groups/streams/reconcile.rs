@@ -51,7 +51,7 @@ fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     with(member, goal.epoch, state, assigned, Held::new())
 }
 
-/// Returns a copy of `task` for each role that the task can keep or switch to without being revoked first.
+/// Returns `task` in each role that it can have next without being revoked first, including its current role.
 fn continuations(task: &Task) -> impl Iterator<Item = Task> {
     let roles: &[Role] = match task.role {
         Role::Active => &[Role::Active],
@@ -70,7 +70,8 @@ fn owns_any(owned: Option<&Tasks>, held: &Held) -> bool {
     held.keys().any(|task| owned.is_none_or(|owned| owned.contains(task)))
 }
 
-/// Whether the member reports its tasks, and each is in `held` or is a standby or warm-up of a task in `held`.
+/// Whether the member has reported its tasks (`owned`), and all of them are in `held`. A reported standby or warm-up
+/// task may have any role in `held`.
 pub(super) fn owns_only(owned: Option<&Tasks>, held: &Held) -> bool {
     owned.is_some_and(|owned| owned.iter().all(|task| continuations(task).any(|next| held.contains_key(&next))))
 }

@@ -136,8 +136,8 @@ impl Groups {
         Ok(response)
     }
 
-    /// Checks that a new streams group may use the group id. The id is free even if it has committed offsets or belongs
-    /// to an empty classic group.
+    /// Checks that a new streams group may use the group id. Committed offsets or an empty classic group with that id
+    /// do not prevent its use.
     fn check_name_is_free(&self, state: &State, request: &StreamsGroupHeartbeatRequest) -> Result<(), Rejection> {
         let group_id = &request.group_id;
         let stored = state.group(group_id);

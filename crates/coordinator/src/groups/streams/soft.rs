@@ -35,13 +35,13 @@ pub(in crate::groups) struct SoftState {
 pub struct TopicsToCreate {
     pub group_id: Str,
     pub topics: Vec<CreatableTopic>,
-    /// The client that must be authorized to create the topics.
+    /// The client whose permissions decide whether the topics may be created.
     pub creator: Caller,
 }
 
 impl SoftState {
-    /// Returns the id of the first member that requested the application's shutdown. If no member has done so yet,
-    /// first records `asking`, which is the current sender's id if its heartbeat requests a shutdown.
+    /// Returns the id of the first member that requested the application's shutdown. `asking` is the sender's id if the
+    /// current heartbeat requests a shutdown. It is stored unless another member asked earlier.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
         if self.shutdown.is_none() {
             self.shutdown = asking.map(Str::detached);

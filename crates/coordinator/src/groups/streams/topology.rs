@@ -163,7 +163,7 @@ impl<'a> Counts<'a> {
         }
     }
 
-    /// Gives copartitioned topics the same partition count, where the count is not fixed.
+    /// Gives copartitioned topics the same partition count. Counts that the topology sets explicitly are not changed.
     fn align_copartitions(&mut self) -> Result<(), TopologyError> {
         for subtopology in &self.topology.subtopologies {
             for group in &subtopology.copartition_groups {

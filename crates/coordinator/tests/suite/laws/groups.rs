@@ -119,8 +119,8 @@ pub struct Leaders {
     written: State,
 }
 
-/// A group id and the number of times that the group was deleted. A group's generation ids restart after a deletion,
-/// and when a coordinator loads no record of the group.
+/// A group id and the number of times that the group was deleted. A group's generation ids restart after a deletion.
+/// They also restart if a coordinator loads the log and finds no record of the group.
 type Life = (String, usize);
 
 impl Witness<Groups> for Leaders {

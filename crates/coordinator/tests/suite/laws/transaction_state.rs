@@ -82,7 +82,8 @@ fn line() -> impl Strategy<Value = String> {
 #[derive(Default)]
 pub struct Rules {
     stored: HashMap<Str, Arc<Transaction>>,
-    /// For each producer id and epoch in a response, the producer id and epoch in the corresponding request.
+    /// Maps each producer id and epoch that was handed out to the producer id and epoch of the client that asked for
+    /// it.
     given: HashMap<(Life, ProducerId, i16), Option<TransactionalProducer>>,
     asked: HashMap<RequestId, (Life, Option<TransactionalProducer>)>,
     deaths: HashMap<Str, usize>,

@@ -17,8 +17,8 @@ const DONTCACHE: ReadWriteFlags = ReadWriteFlags::from_bits_retain(0x80);
 /// behavior on other file systems is unknown.
 const RELIABLE: [u32; 2] = [0xef53, 0x5846_5342];
 
-/// The first kernel version whose `syncfs` also reports a failed write of the ext4 or XFS journal. Versions from 5.8 on
-/// report only failed write-backs.
+/// The first kernel version whose `syncfs` also reports a failed write of the ext4 or XFS journal. From 5.8 until this
+/// version, `syncfs` reports only failed write-backs.
 const RELIABLE_FROM: (u32, u32) = (5, 17);
 
 #[derive(Debug)]

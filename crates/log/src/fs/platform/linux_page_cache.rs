@@ -15,8 +15,9 @@ use rustix::io::Errno;
 
 use super::{FileEvent, PageCache};
 
-/// The `f_type` values of ext4 and XFS, the file systems that support zero-copy reads. `blocks_read` relies on both
-/// reading the disk on the calling thread. `detach_page` relies on both invalidating cached pages on a direct write.
+/// The `f_type` values of ext4 and XFS, the file systems that support zero-copy reads. Both read the disk on the
+/// calling thread, which `blocks_read` relies on. Both also invalidate cached pages on a direct write, which
+/// `detach_page` relies on.
 const SUPPORTED: [u32; 2] = [0xef53, 0x5846_5342];
 /// The default of `fs.pipe-user-pages-soft`.
 const DEFAULT_PIPE_PAGES: usize = 16_384;

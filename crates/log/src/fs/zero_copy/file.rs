@@ -10,8 +10,8 @@ use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy, lock};
 use crate::fs::File;
 use crate::fs::real::RealFile;
 
-/// A file starts tracking verified batches only once this many bytes are written or verified in one call. Tracking
-/// needs an inotify watch, and this threshold spares logs with little traffic that cost.
+/// A file starts tracking verified batches only once this many bytes are written or verified in one call. The threshold
+/// avoids the cost of an inotify watch, which tracking needs, for logs with little traffic.
 const MIN_WATCHED_BYTES: usize = 8 << 10;
 /// The largest page or file system block. A disk read starts at most this far before the requested position.
 const MAX_BLOCK_BYTES: u64 = 64 << 10;
@@ -28,9 +28,9 @@ pub struct ZeroCopyFile {
     shared: Arc<ZeroCopy>,
     /// The file's inotify watch and verified batches, created on first use. Holds `None` if the file cannot be watched.
     watch: OnceLock<Option<Watch>>,
-    /// Reads and writes take this lock in shared mode. `pin` needs it exclusively, and gives up if it is taken. A
-    /// concurrent read might load unverified pages, and a concurrent write might hang while holding an inode lock that
-    /// `pin` needs.
+    /// Reads and writes take this lock in shared mode. `pin` takes it exclusively, and gives up instead of waiting.
+    /// `pin` must not overlap with a read, which might load unverified pages, or with a write, which might hang while
+    /// holding an inode lock that `pin` needs.
     access: RwLock<()>,
 }
 

@@ -3,8 +3,8 @@ use std::ops::Range;
 use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
 
-/// Consecutive batches are merged into one span of up to this size. A zero-copy read can end only at the end of a span,
-/// so a fetch that ends within a span copies its batches from that span.
+/// The maximum size of a span, which is a run of consecutive verified batches. Zero-copy reads serve only whole spans.
+/// If a fetch ends in the middle of a span, the batches from that span are copied instead.
 const MAX_SPAN_BYTES: u32 = 128 << 10;
 
 /// The batches of a segment file that this process has written or verified, ordered by position. The spans also tell a

@@ -55,8 +55,8 @@ fn a_crash_at_any_step_leaves_the_old_or_the_new_segments() {
             for suffix in [".cleaned", ".swap", ".deleted"] {
                 assert_eq!(rig.file_names(suffix), Vec::<String>::new());
             }
-            // Checkpoint again before compacting, because the power cut may have restored the `recovery-point-cap`
-            // file.
+            // Checkpoint again, because compaction stops at the recovery point. The power cut may have restored the
+            // `recovery-point-cap` file, which lowers that point.
             flush_and_checkpoint(&mut rig.log);
             compact(&mut rig.log, NOW);
             assert_eq!(table(&rig.log), wanted);

@@ -282,8 +282,9 @@ fn two_epochs(flushed: usize) -> Rig {
     rig
 }
 
-/// Corruption gives a batch at an epoch boundary the neighbouring leader epoch. Neither the CRC nor the surrounding
-/// batches reveal this, but `leader-epoch-checkpoint` does, because that file is written before any batch of an epoch.
+/// Corruption changes the leader epoch of a batch at an epoch boundary to the epoch on the other side. Neither the CRC
+/// nor the surrounding batches reveal this. `leader-epoch-checkpoint` does, because that file is written before any
+/// batch of an epoch.
 #[test]
 fn a_batch_with_a_neighbouring_epoch_is_detected_after_a_kill() {
     for (at, mask) in [(3, 1), (4, 1)] {

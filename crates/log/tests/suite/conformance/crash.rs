@@ -189,7 +189,8 @@ fn data_of_a_killed_process_counts_as_flushed_after_a_volume_sync() {
         assert!(recovery.rebuilt_indexes > 1, "{recovery:?}");
         assert_eq!(rig.log.flushed_offset(), 24);
         assert!(!rig.log.is_flushed(), "the rebuilt indexes still have to be synced");
-        // A power cut at any step of the next flush loses no batch, however many of the recovery's writes are synced.
+        // A power cut at any step of the next flush must lose no batch, even if only some of recovery's writes are
+        // synced.
         rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::PowerCut });
         let flushed = rig.log.flush(NOW);
         assert!(flushed.is_err() || rig.log.is_flushed());

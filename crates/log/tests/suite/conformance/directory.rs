@@ -355,8 +355,8 @@ fn ends_after_crash(fs: &MemoryFs) -> Vec<Offset> {
     directory(fs).partitions().expect("listed").into_iter().map(opened).map(|log| log.log_end_offset()).collect()
 }
 
-/// A failed write-back of any file makes the volume sync fail. An fsync of the log's own files then shows whether the
-/// log is affected.
+/// Syncing a whole volume fails if the write-back of any file on it has failed, even another program's file. An fsync
+/// of the log's own files then shows whether the log is affected.
 #[test]
 fn a_failed_write_back_of_another_program_affects_no_log() {
     let fs = MemoryFs::new();

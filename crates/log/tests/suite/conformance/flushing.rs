@@ -45,8 +45,7 @@ fn a_truncation_invalidates_older_flushes() {
     before.sync().expect("synced");
     rig.log.truncate_to(2).expect("truncated");
     rig.append_batches(4, 2);
-    // The ticket covers offsets up to 6, which exist again after the truncation, but with other
-    // data.
+    // The flush `before` covers offsets up to 6. Those offsets exist again after the truncation, but with other data.
     assert_eq!(rig.log.complete_flush(before).expect("completed"), 0);
     let late = rig.log.begin_flush().expect("something to flush");
     rig.log.truncate_to(4).expect("truncated");

@@ -98,7 +98,7 @@ fn a_segment_can_start_without_preallocated_space() {
         assert!(appended < 100, "the disk never fills");
     }
     assert!(rig.log.segment_count() > 1 && rig.log.offline_error().is_none());
-    // The appends could use all free space, so the space reserved by the failed preallocation was released.
+    // The appends used up the free space, which shows that the failed preallocation released what it had reserved.
     let unused = free(&rig);
     assert!(unused < 80, "{unused} bytes are enough for another batch");
     assert_eq!(used + tight - unused, used_bytes(&rig));

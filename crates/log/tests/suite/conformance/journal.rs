@@ -194,8 +194,8 @@ impl World {
             |world| world.produce(5),
             |world| world.cut_last(3),
             |world| world.produce(1),
-            // Rotate the journal without releasing the older file. The following truncation then revokes entries of the
-            // older file, but is recorded only in the newer file.
+            // Start a new journal file, but keep the older one. The truncation below invalidates entries in the older
+            // file, but is recorded only in the new file.
             |world| Ok(world.files.journal().turn(JOURNAL_BYTES).map(drop)?),
             |world| world.append().and_then(|()| world.flush_around(|world| world.cut_last(2))),
             |world| world.produce(2),

@@ -155,7 +155,7 @@ fn changes() -> Vec<Change> {
     ]
 }
 
-/// What makes a change fail.
+/// The fault that is injected into a log operation.
 #[derive(Debug, Clone, Copy)]
 enum Strike {
     Fault(FaultTarget, Fault),
@@ -178,7 +178,7 @@ impl Strike {
     }
 }
 
-/// How often each outcome occurred when one change failed at each of its steps.
+/// Counts the outcomes of one log operation, which is run repeatedly with a fault at each of its steps in turn.
 #[derive(Debug, Default)]
 struct Tally {
     put_off: usize,
@@ -314,8 +314,8 @@ fn a_change_with_failing_renames_is_retried_or_takes_the_log_offline() {
 fn a_change_without_file_descriptors_is_retried_or_takes_the_log_offline() {
     for change in changes() {
         let tally = sweep(&change, Strike::NoFile);
-        // A truncation or reset can run out of file descriptors halfway and take the log offline. With `BoundedFs`,
-        // which this test does not use, `reserve_files` prevents that.
+        // A truncation or reset can run out of file descriptors halfway and take the log offline. `reserve_files`
+        // prevents that, but needs `BoundedFs`, which this test does not use.
         assert_eq!(tally.offline > 0, change.is_cut(), "{}: {tally:?}", change.name);
     }
 }

@@ -228,7 +228,8 @@ fn opening_other_files_closes_idle_segment_files() {
     }
 }
 
-/// Makes each file open of an append fail in turn, in a log that rolls and writes indexes and snapshots.
+/// Makes each attempt to open a file during an append fail in turn. The log rolls segments, and writes indexes and
+/// producer snapshots.
 #[test]
 fn an_append_without_file_descriptors_changes_nothing() {
     let mut met = 0;
@@ -272,7 +273,7 @@ fn a_read_without_file_descriptors_can_be_retried() {
     rig.restart();
     let end = rig.log.log_end_offset();
     let whole = rig.all();
-    // Allow either no open at all, or one open, which is enough for the segment but not for its index.
+    // Allow zero or one file to be opened. One is enough for the segment, but not for its index too.
     for files in 0..2 {
         for from in (0..end).step_by(3) {
             rig.fs.set_handles_left(files);
@@ -296,8 +297,8 @@ fn a_read_without_file_descriptors_can_be_retried() {
     rig.append_batches(1, 1);
 }
 
-/// Makes each file open of a flush fail in turn: sealed segments, their indexes, `leader-epoch-checkpoint` and the
-/// directory.
+/// Makes each attempt to open a file during a flush fail in turn. A flush opens sealed segments, their indexes,
+/// `leader-epoch-checkpoint` and the directory.
 #[test]
 fn a_flush_without_file_descriptors_can_be_retried() {
     let mut met = 0;
@@ -432,7 +433,7 @@ fn a_deferred_snapshot_is_written_once_a_file_can_be_opened() {
     assert_eq!((rig.all().len(), rig.log.producer_count()), (2, 1));
 }
 
-/// The ticket and `complete_flush` must both report the error, so that every waiter for the flush gets it.
+/// Both `ticket.sync()` and `complete_flush` must report the error, so that everyone waiting for the flush gets it.
 #[test]
 fn a_snapshot_that_cannot_be_written_fails_the_flush() {
     let mut rig = with_a_snapshot_put_off();

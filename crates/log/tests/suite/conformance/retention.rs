@@ -58,8 +58,8 @@ fn segments_are_deleted_by_the_age_of_their_newest_record() {
 fn a_checkpointed_start_applies_only_to_the_same_log() {
     let mut rig = Rig::new(small_segments());
     rig.append_batches(10, 2);
-    // The checkpointed start is ignored until this log has been checkpointed, because it may belong to an earlier
-    // partition of the same name.
+    // Until this log's first checkpoint, the start offset in the checkpoint file is ignored, because it may belong to
+    // an earlier partition of the same name.
     rig.restart();
     rig.log.restore_log_start_offset(7, NOW).expect("nothing to do");
     assert_eq!(rig.log.log_start_offset(), 0);

@@ -136,7 +136,7 @@ fn one_of_two_overlapping_segments_is_removed() {
     rig.append_batches(12, 2);
     let logs = rig.file_names(".log");
     let second: i64 = logs[1][..20].parse().expect("an offset");
-    // Copy the second segment to a name whose base offset lies within the first segment.
+    // Copy the second segment to a file whose name claims a base offset inside the first segment.
     let content = rig.content(&logs[1]);
     rig.replace(&format!("{:020}.log", second - 2), &content);
     rig.fs.kill();

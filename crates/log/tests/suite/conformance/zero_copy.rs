@@ -167,7 +167,7 @@ fn truncation_of_pinned_batches_does_not_write_the_deferred_batches_that_it_remo
     let mut rig = Rig::with(&[]);
     let zero_copy = Arc::<ZeroCopy>::default();
     zero_copy.enable(64);
-    // Without `IsolatedFs`, the log writes on this thread.
+    // Do not use `IsolatedFs`, so that the log writes on this thread and `written_bytes` counts the writes.
     let fs = Arc::new(BoundedFs::new(Arc::new(RealFs::new().with_zero_copy(zero_copy)), Arc::clone(&rig.files)));
     let config = LogConfig { tail_cache_bytes: 0, ..LogConfig::default() };
     rig.log = Log::open(fs, rig.directory.path().join("t-1"), TOPIC_ID, config, true, 0, NOW).expect("opened").0;

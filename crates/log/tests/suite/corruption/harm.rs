@@ -130,7 +130,8 @@ impl Harm {
 /// Lists the corruptions to try on `world`: at every field boundary, at every bit, and at some random positions.
 pub fn every(world: &World, seed: u64) -> Vec<Harm> {
     let mut all = Vec::new();
-    // Top-level files, such as checkpoints, are similar in all worlds, so only the two "kept" worlds corrupt them.
+    // Top-level files, such as checkpoints, are similar in all test directories (worlds). Corrupt these files only in
+    // the two worlds named "kept".
     let mine = |path: &&String| path.contains('/') || world.name.starts_with("kept");
     for (path, bytes) in world.files.iter().filter(|(path, _)| mine(path)) {
         of_file(world, path, bytes, seed, &mut all);

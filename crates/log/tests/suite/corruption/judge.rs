@@ -53,7 +53,7 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
         return Err(format!("{malformed}; remedy: it is renamed"));
     }
     let path = directory.partition_path(TOPIC, 0);
-    // Like a broker whose metadata assigns the partition to it, open a replica even if it has no topic id.
+    // Open the replica even if it has no topic id, as a broker does when the metadata assigns it the partition.
     let (id, clean, recovery_point) = match replica.and_then(|replica| replica.topic_id) {
         Some(id) => (id, clean, recovery_points.get(&at).copied().unwrap_or(0)),
         None => (TOPIC_ID, false, 0),

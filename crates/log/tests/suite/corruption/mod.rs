@@ -122,8 +122,8 @@ fn intact_directories_open_as_they_were() {
 fn earlier_failures_stay_fixed() {
     // Later batches overwrite earlier ones. A read used to mistake the jump in offsets for a compaction gap.
     let moved = Harm::SwapBlocks { path: "t-0/00000000000000000000.log".into(), one: 108, other: 583, length: 462 };
-    // `leader-epoch-checkpoint` starts an epoch too early, below the recovery point. Only the batches that the epoch
-    // wrongly covers may be unreadable.
+    // The flipped bit makes an epoch in `leader-epoch-checkpoint` start too early, below the recovery point. The
+    // batches that now fall into the wrong epoch may be unreadable, but all others must stay readable.
     let too_early = Harm::Flip { path: "t-0/leader-epoch-checkpoint".into(), bit: 130 };
     let (mut tried, worlds) = (0, World::all());
     for (prefix, harm) in [("kept, ", moved), ("compacted, Killed", too_early)] {

@@ -99,9 +99,9 @@ impl Cache {
         stored.object.as_ref().ok().cloned()
     }
 
-    /// Returns whether the object is cached, and queues its download if it is not. `ahead` marks a prefetch. A queued
-    /// prefetch is dropped unless it fits into half of the pool, together with the running downloads and the blocks
-    /// that cannot be evicted yet (`Stored::kept_until`).
+    /// Returns whether the object is cached, and queues its download if it is not. `ahead` marks a prefetch. A prefetch
+    /// is dropped if it would bring the unevictable bytes above half of the pool. Those bytes are the running downloads
+    /// and the blocks that are still protected (`Stored::kept_until`).
     ///
     /// # Errors
     /// The object's last download has failed.
@@ -173,7 +173,8 @@ fn load_bytes(address: &Address) -> usize {
 }
 
 impl LruPool {
-    /// Adds the downloads that fit to `loads`, and the partitions whose queued downloads have expired to `left`.
+    /// Moves queued downloads to `loads` if the cache has space for them. If a queued download has expired, adds its
+    /// partition to `left`.
     fn begin_loads(
         &mut self,
         now: MonotonicTime,

@@ -69,7 +69,7 @@ impl CommitBatch {
                     continue;
                 }
                 Ok(Some(ErrorCode::UnsupportedVersion)) => Some("not all nodes have been upgraded".to_owned()),
-                // This broker's metadata is stale. A later image will show why the change was rejected.
+                // The change was rejected because this broker's metadata is stale. A later image will show the reason.
                 Ok(_) => None,
                 Err(failure) => Some(failure.to_string()),
             };
@@ -98,8 +98,8 @@ impl ReplicaState {
 }
 
 impl Partition {
-    /// Sends a change to the controller, and waits until the change is applied or obsolete. Returns `Some` with the
-    /// current remote log, if any, or `None` if the leader epoch has ended.
+    /// Sends a change to the controller, and waits until the change is applied or obsolete. Returns `None` if the
+    /// leader epoch has ended. Otherwise the inner `Option` is the partition's current remote log.
     pub(super) async fn commit_remote(
         self: &Arc<Self>,
         remote: &Remote,
@@ -125,8 +125,8 @@ impl Partition {
         Ok(deleted)
     }
 
-    /// Waits until the metadata has the start offset from [`request_remote_start`](Self::request_remote_start), and
-    /// returns the log start offset. Returns `None` immediately if the log is not tiered.
+    /// Waits until the metadata has the start offset requested by [`request_remote_start`](Self::request_remote_start),
+    /// and returns the log start offset. Returns `None` immediately if the log is not tiered.
     pub async fn wait_for_remote_start(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {

@@ -60,7 +60,7 @@ pub(super) struct RemoteState {
     is_restoring: bool,
     /// Whether new compactions are paused because the copier is replacing the partition's backup.
     pub pauses_compaction: bool,
-    /// Whether the copier has searched object storage for records that the metadata does not know of.
+    /// Whether the copier has searched object storage for uploaded records that are missing from the metadata.
     has_searched: bool,
     /// The tasks that wait in `await_remote` for a change of the remote log, the role or the settings. Dropping a
     /// sender wakes its task.
@@ -106,8 +106,8 @@ impl Remote {
         altered.map_or(self.config.lookup_timeout, |ms| Duration::from_millis(ms.unsigned_abs()))
     }
 
-    /// Returns a future for each copier that is due and each download that fits in the cache. The
-    /// caller runs them concurrently.
+    /// Returns a future for each upload task (copier) that is due, and for each download that fits in the cache. The
+    /// caller runs the futures concurrently.
     pub fn take_work(self: &Arc<Self>, core: &Core) -> Vec<BoxFuture<'static, ()>> {
         let due = std::mem::take(&mut *self.due_copiers.lock());
         let mut work: Vec<BoxFuture<'static, ()>> = Vec::new();

@@ -89,7 +89,8 @@ impl Partition {
         let batches: Vec<_> = split_batches(read.bytes.clone(), false).map_while(Result::ok).collect();
         let Some(first) = batches.first().map(|batch| batch.base_offset()) else { return Ok(None) };
         let (inside, after) = batches.split_at(batches.partition_point(|batch| batch.last_offset() < wanted.end));
-        // Without compaction, a gap before the first batch means that the object storage lacks records.
+        // In a compacted topic, an offset gap before the first batch is normal, so the returned range includes it. In
+        // any other topic, the gap means that records are missing from object storage.
         let start = if self.settings.read().log.compact { first.min(from) } else { first };
         let end = after.first().map_or(read.next_offset, |next| next.base_offset()).min(wanted.end);
         let batches = read.bytes.slice(..inside.iter().map(|batch| batch.size_in_bytes()).sum::<usize>());

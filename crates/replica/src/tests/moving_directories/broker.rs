@@ -139,7 +139,7 @@ impl Broker {
         self.replicas.manager().publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
     }
 
-    /// Like [`restart`](Self::restart), but the broker gets no metadata.
+    /// Like [`restart`](Self::restart), but does not publish any metadata to the restarted broker.
     pub(crate) fn reopen(&mut self, loses_power: bool) {
         // After this, the old `SteppedReplicas` can no longer write to the file system.
         if loses_power {

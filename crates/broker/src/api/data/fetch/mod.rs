@@ -68,8 +68,8 @@ pub async fn handle(
     Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, version).into() })
 }
 
-/// Builds the response to a throttled fetch, which has no partitions (KIP-219). The session's next request reads the
-/// omitted partitions.
+/// Builds the response to a throttled fetch. The response has no partitions (KIP-219), and the session's next request
+/// reads the omitted ones.
 fn throttled(fetch: Fetch<'_>, throttle: Duration) -> HandlerResponse<FetchResponse> {
     let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
     HandlerResponse { response: Some(FetchResponse { session_id, ..Default::default() }), throttle, memory: None }

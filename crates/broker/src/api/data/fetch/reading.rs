@@ -140,8 +140,8 @@ pub(super) async fn read(
             return reader.responses;
         }
         if !reader.watches {
-            // Start watching the partitions and read them again before waiting. Records that were committed before the
-            // watching started cause no wakeup.
+            // Start watching the partitions, and read them again before waiting. Records that were committed between
+            // the last read and the start of the watch would cause no wakeup.
             reader.watches = true;
             continue;
         }
@@ -323,7 +323,8 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
     more.is_pending = false;
 }
 
-/// Whether the fetch offset has reached the end of the records visible at this isolation level, without divergence.
+/// Whether the fetch offset has reached the end of the records visible at this isolation level. False if the client's
+/// log has diverged.
 fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation) -> bool {
     fetched.diverging.is_none() && partition.fetch_offset >= fetched.end_for(isolation)
 }

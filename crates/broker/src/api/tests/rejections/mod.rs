@@ -150,7 +150,7 @@ fn deny(broker: &TestBroker, user: &'static str, permissions: &[Right]) {
     change_metadata(broker, |image| image.allow_all_but(user, permissions));
 }
 
-/// Checks one row of a `table!`. The request must be denied if the client lacks all `permissions`. It must not be
+/// Checks one row of a `table!`. The request must be denied if the client has none of `permissions`. It must not be
 /// denied if the client keeps one of them, or if only another user lacks them. Returns the unexpected responses.
 async fn check<R: Request<Response: Debug>>(
     broker: &TestBroker,

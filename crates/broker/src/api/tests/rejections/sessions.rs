@@ -118,8 +118,8 @@ async fn a_stolen_producer_id_is_useless() {
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0, "the owner goes on after a reconnect");
 }
 
-/// The user that a node authenticates as (`own_users`) may send inter-broker requests, even without ACLs and without
-/// being a super user.
+/// The user that a node authenticates as (`own_users`) may send inter-broker requests. It needs no ACLs, and need not
+/// be a super user.
 #[tokio::test]
 async fn a_nodes_own_user_may_ask_what_brokers_ask_each_other() {
     let settings = AuthorizerSettings { own_users: [CLIENT.into()].into(), ..Default::default() };

@@ -119,8 +119,9 @@ async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     failures
 }
 
-/// Replaces each existing name in a frame with its nonexistent counterpart from `NAMES`. If a response leaks a name
-/// that was not in the request, the replacement makes the comparison in `walk_listener` fail.
+/// Replaces each existing name in a frame with its nonexistent counterpart from `NAMES`. `walk_listener` also applies
+/// this to one of the two responses that it compares. If the responses leak a name that was not in the request, they
+/// then differ and the test fails.
 fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for (existing, missing) in NAMES {

@@ -17,8 +17,8 @@ use rand::Rng;
 use super::change::{LinkChange, invalid};
 use crate::decide::admin::{acls, alter_client_quotas};
 
-/// The number of leading bytes that a copied ACL's ID shares with the ID of the link that copied it. A link deletes
-/// only the ACLs whose IDs have this prefix.
+/// A copied ACL's ID starts with this many bytes of the ID of the link that copied it. A link deletes only the ACLs
+/// whose IDs have its own prefix.
 const OWNER_BYTES: usize = 8;
 
 /// The topics that a link has made writable, and the principals that have ALLOW ACLs on them. The applications of these
@@ -46,9 +46,9 @@ impl<'a> MovedApplications<'a> {
         acl.resource_type == ResourceType::Topic && next.is_some_and(|topic| acl.covers(topic))
     }
 
-    /// Whether the link must not copy the creation or deletion of this ACL, because it affects an application that has
-    /// moved to this cluster. For prefixed, wildcard and non-topic ACLs, this applies only if the change `restricts`
-    /// access.
+    /// Whether the link must not copy the creation or deletion of this ACL, because the change would affect an
+    /// application that has moved to this cluster. A change to a prefixed, wildcard or non-topic ACL is blocked only if
+    /// it restricts access (`restricts`).
     fn is_frozen(&self, acl: &Acl, restricts: bool) -> bool {
         match acl.resource_type {
             ResourceType::Topic => {

@@ -19,8 +19,8 @@ const MAX_LINKS: usize = 100;
 /// The maximum size of a link's settings. It is large enough for a bundle of CA certificates in PEM format.
 const MAX_SETTINGS_BYTES: usize = 1 << 20;
 
-/// Builds the link that a `create` command describes. An existing link's settings are all replaced together, so that
-/// its stored credentials are never sent to a different address.
+/// Builds the link that a `create` command describes. If the link already exists, all its settings are replaced.
+/// Keeping some could send the stored credentials to a different address.
 pub(super) fn configure(
     call: &Call<'_>,
     request: &AlterLinkRequest,

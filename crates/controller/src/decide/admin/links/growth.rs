@@ -12,8 +12,8 @@ use super::change::LinkChange;
 const MAX_GROWN_TOPICS: usize = 2_000;
 
 impl LinkChange<'_> {
-    /// Updates the link's list of source topics that grew after copying stopped: adds `reported`, and removes the
-    /// topics that the link is copying again.
+    /// Updates the link's list of source topics that received more records after copying stopped. Adds `reported`, and
+    /// removes the topics that the link is copying again.
     pub fn update_growth(&mut self, reported: &[GrownTopic]) {
         let image = self.draft.image();
         if !features::has_link_accounts(image) || (reported.is_empty() && self.link.grown_topics.is_empty()) {

@@ -41,8 +41,8 @@ impl LinkChange<'_> {
     }
 
     fn advance(&mut self, topic: &TopicImage, mut mirror: Mirror, next: LinkState, ends: &[UpdatedEnd]) {
-        // Cap the reported end offsets at those in `mirror.ends`. If a failover interrupts an adoption or a rewind, the
-        // records beyond those offsets did not come from the source.
+        // Cap the reported end offsets at those in `mirror.ends`. A failover may interrupt the link while it rewinds a
+        // mirror or adopts an existing local topic. The records beyond those offsets then did not come from the source.
         let limit = |index: usize| match mirror.ends.get(index) {
             _ if mirror.ends.is_empty() => Offset::MAX,
             end => end.map_or(0, |end| end.offset),

@@ -122,8 +122,8 @@ impl LinkChange<'_> {
             complete_at: it.complete_at,
             is_promoted_here: it.state == LinkState::Promoted,
         });
-        // Both clusters may have a divergence point. Ignore the source's if this topic was already rewound to it,
-        // because this cluster's point is then newer, even if its end offsets are lower.
+        // Each cluster may have stored a divergence point. Ignore the source's point if this topic was already rewound
+        // to it. This cluster's point is then the newer one, even if its end offsets are lower.
         let common_ends = mirror.filter(is_copy).into_iter().flat_map(|it| &it.offsets).map(|it| &it.common_end);
         let is_superseded =
             here.as_ref().is_some_and(|it| !it.is_promoted_here) && common_ends.eq(&source.promoted_ends);
@@ -202,8 +202,8 @@ fn offsets(
 ) -> MirrorOffsets {
     let log = &source.logs[index];
     let before = before.map(|it| (it.state, it.offsets_of(index as i32)));
-    // A source log that ends before the divergence point has lost records and may differ anywhere, so assume that no
-    // records are common.
+    // If the source's log ends before the divergence point, it has lost records and may differ at any offset. Assume
+    // then that the two logs have no records in common.
     let common_end = fork.ends.get(index).copied().filter(|end| *end <= log.end).unwrap_or(0);
     let start = before.map_or(0, |(_, it)| it.start.min(common_end));
     MirrorOffsets {

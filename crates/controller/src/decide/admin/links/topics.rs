@@ -21,9 +21,9 @@ use crate::decide::partitions::deleted;
 use crate::decide::partitions::reassignment::target_replicas;
 
 impl LinkChange<'_> {
-    /// Creates or updates the mirror of a source topic. If the source topic is itself a promoted copy of a local topic,
-    /// the local topic is adopted as the mirror. Only a user's `create` command adopts topics, because adoption makes a
-    /// writable topic read-only.
+    /// Creates or updates the mirror of a source topic. If the source topic was once a mirror of a local topic and was
+    /// then promoted, that local topic becomes the mirror (it is adopted). Only a user's `create` command adopts
+    /// topics, because adoption makes a writable topic read-only.
     pub fn follow(&mut self, source: &SourceTopic, may_adopt: bool, rng: &mut impl Rng) {
         let existing = self.draft.image().topic_by_name(&source.name).cloned();
         let mirror = existing.as_ref().and_then(|topic| self.draft.image().mirrors.get(&topic.id)).cloned();
@@ -72,9 +72,9 @@ impl LinkChange<'_> {
     /// Returns the record of a deletion, if a user deleted this link's mirror of `source` after it became writable. The
     /// link must not recreate such a mirror automatically.
     ///
-    /// Returns `None` if the source topic has been recreated since, unless the old source topic is in
-    /// `Link::grown_topics`. Copying the new topic would clear the warning that some of the old topic's records were
-    /// never copied.
+    /// If the source topic has been recreated since, returns `None`, so that the new topic is copied. The exception is
+    /// an old source topic with records that were never copied (`Link::grown_topics`), because copying the new topic
+    /// would clear the warning about those records.
     pub fn deleted_copy(&self, source: &SourceTopic) -> Option<&DeletedMirror> {
         let deleted = self.draft.image().deleted_mirrors.get(&(self.link.id, (&source.name).into()))?;
         let has_grown = self.link.grown_topics.contains_key(&*source.name);
@@ -110,8 +110,8 @@ impl LinkChange<'_> {
         {
             return self.note(NoteKind::Topic, &source.name, message);
         }
-        // Set `needed_from`, so that each partition leader checks that its log still has the source's records from
-        // before the promotion.
+        // The local log can be reused only if it still has the records that the source had before its promotion. Set
+        // `needed_from`, so that each partition leader checks this.
         if features::has_link_accounts(self.draft.image()) {
             offsets.resize(offsets.len().max(source.logs.len()), MirrorOffsets::default());
             let compacts_more = self.compacts_more(topic, source);

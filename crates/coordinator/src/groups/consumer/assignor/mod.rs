@@ -31,7 +31,7 @@ pub(super) struct Candidate<'a> {
     /// The member's partitions in the previous target assignment.
     pub target: Option<&'a Partitions>,
     /// The expected time until the member's next heartbeat, which is when it learns of a new assignment. The uniform
-    /// assignor prefers to move partitions between members for which this time is short.
+    /// assignor prefers to move partitions between members that will send a heartbeat soon.
     pub reached_in: Duration,
 }
 

@@ -12,7 +12,8 @@ use super::{Candidate, PartitionId};
 pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
 /// A partition that could move from `member` to another member. `is_kept` is true if `member` also had the partition in
-/// the previous assignment. Such offers sort last, so that partitions that change owner anyway are moved first.
+/// the previous assignment. Those offers sort last, so that the assignor prefers to move partitions that are changing
+/// owner anyway.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
@@ -95,8 +96,9 @@ impl<'a> Trade<'a> {
         has_changed
     }
 
-    /// Swaps pairs of partitions between members. A swap must give one partition an owner in a rack with one of its
-    /// replicas, and must not take such an owner from the other partition. Returns whether any partition moved.
+    /// Swaps pairs of partitions between members. A partition is rack-local if it has a replica in its owner's rack. A
+    /// swap must make one partition rack-local, and the other must stay rack-local if it was. Returns whether any
+    /// partition moved.
     fn swap(&mut self) -> bool {
         let mut open = Offers::new();
         for (offer, racks) in self.offers() {

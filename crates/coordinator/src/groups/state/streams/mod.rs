@@ -14,7 +14,8 @@ pub use self::change::{Change, ChangeKey};
 use super::consumer::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, MemberState};
 use super::members::{EpochRecord, Membership};
 
-/// A marker that replaces a task's assignment epoch when one of the task's input topics has been deleted.
+/// A marker that replaces a task's assignment epoch when one of the task's input topics has been deleted. A marked task
+/// must be revoked, so that it restarts.
 pub(crate) const OUTDATED: i32 = i32::MAX;
 
 /// What a member does with a task.
@@ -79,7 +80,8 @@ pub struct Current {
     pub assigned: Held,
     /// Tasks that the member must revoke before it gets others.
     pub revoking: Held,
-    /// Whether the record encodes `state` with Kafka's codes, which start at 1. Earlier Raftsman releases start at 0.
+    /// Whether the record encodes `state` with Kafka's codes, which start at 1. The codes of earlier Raftsman releases
+    /// start at 0.
     pub has_kafkas_number: bool,
 }
 
@@ -205,8 +207,8 @@ impl Member {
 }
 
 impl Current {
-    /// Whether the member has no task to revoke or to wait for. An `OUTDATED` task must be revoked even if `state` is
-    /// `Stable`, which earlier releases may store because they do not know that mark.
+    /// Whether the member has no task to revoke or to wait for. Checking `state` is not enough: earlier releases do not
+    /// know the `OUTDATED` marker, and may store `Stable` although a marked task must still be revoked.
     pub(crate) fn is_stable(&self) -> bool {
         self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
     }

@@ -82,7 +82,7 @@ fn tasks_are_shared_and_stay_where_they_are() {
         ("1:a0,a1,a2,a3", "a=2", 0, "a0,a1"),
         // More members than tasks.
         ("1: 2:a0 3:", "a=1", 0, " a0 "),
-        // A departed member's task goes to the member with its standby.
+        // A departed member's task goes to the member that has a standby of that task.
         ("1:a0 2:a1s 3:", "a=2!", 0, "a0 a1 "),
         // A task moves to another thread of the same process.
         ("1:a0,a1 1: 2:", "a=2!", 0, "a0 a1 "),
@@ -118,7 +118,7 @@ fn a_task_moves_when_its_next_member_has_the_state() {
         // A task needs no warm-up if no member has its state, or if the new owner's process has the state.
         ("1+: 2+:a1w", "a=2!", 0, "a0 a1"),
         ("1+:a0,a1 1+:", "a=2!", 0, "a0 a1"),
-        // A departed member's task runs on the member with its standby until the new owner has warmed up.
+        // A departed member's task runs on the member that has a standby of it, until the new owner has warmed up.
         ("1+:a0,a1s 2+:", "a=2!", 1, "a0,a1 a0s,a1w"),
     ];
     for (members, plan, standbys, expected) in cases {
@@ -185,7 +185,7 @@ fn copies_are_kept_in_other_zones() {
         (0..given.len()).filter(has_copy).collect()
     };
     assert_eq!(with_copies(&assign(&first, &plan, &spread, 0)), [3]);
-    // Standbys that were assigned without rack awareness move to another zone once it is enabled.
+    // Once rack awareness is enabled, standbys that were assigned without it move to another zone.
     let given = assign(&first, &plan, &Standbys { count: 1, spread_over: Vec::new() }, 0);
     assert_eq!(with_copies(&given), [2, 3]);
     let second: Vec<Candidate<'_>> = (0..4).map(|index| member(index, Some(&given[index]))).collect();
