@@ -93,7 +93,7 @@ impl Server {
                 let broker = BrokerConfig { remote, ..broker_config(&config, &security, directories.cluster_id())? };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
-                Some(Broker::start_in(broker, locked, sockets)?)
+                Some(Broker::start(broker, locked, sockets, raftsman_data_path::handlers())?)
             }
             false => None,
         };

@@ -7,6 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
 use super::blocked_offsets::BlockedOffsets;
+use super::data_path::DataPath;
 use super::fetch_sessions::FetchSessions;
 use super::produce_queue::ProduceHistory;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
@@ -64,6 +65,7 @@ pub struct BrokerState {
     pub producer_ids: Arc<ProducerIds>,
     pub replicas: ReplicaManager,
     pub deletion: Deletion,
+    pub data_path: DataPath,
     pub fetch_sessions: FetchSessions,
     pub blocked_offsets: BlockedOffsets,
     /// The memory budget that limits the total size of the responses that clients have not read yet.

@@ -5,15 +5,15 @@ mod parts;
 mod start;
 
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_log::dir::{DirectoryError, LogDirectory};
+use raftsman_log::dir::LogDirectory;
 use raftsman_net::listener::ListeningSocket;
 
 pub use handle::{BrokerHandle, Health};
 pub use start::metadata_is_current;
 
+use crate::api::DataPath;
 use crate::config::BrokerConfig;
 use raftsman_replica::OpenError;
 
@@ -28,8 +28,6 @@ pub enum StartError {
     /// A listener is configured but not bound, or bound but not configured.
     #[error("listener {0} is not both configured (listeners, advertised.listeners) and bound")]
     Listener(Arc<str>),
-    #[error("log directory {path}: {error}", path = path.display())]
-    Directory { path: PathBuf, error: DirectoryError },
     #[error(transparent)]
     Replicas(#[from] OpenError),
     /// The operating system failed to create a thread, an event queue or a socket.
@@ -40,27 +38,18 @@ pub enum StartError {
 pub struct Broker;
 
 impl Broker {
-    /// Starts a broker on these sockets. Blocks until the logs are recovered and open. The broker then joins the
-    /// cluster in the background, and serves clients once the controller has unfenced it: see
-    /// [`BrokerHandle::wait_ready`].
+    /// Starts a broker on these sockets, with log directories that the caller has opened and locked. Blocks until the
+    /// logs are recovered and open. The broker then joins the cluster in the background, and serves clients once the
+    /// controller has unfenced it: see [`BrokerHandle::wait_ready`].
     ///
     /// # Errors
     /// Returns a [`StartError`] if startup fails. No part of the broker is left running.
-    pub fn start(config: BrokerConfig, listeners: Vec<BoundListener>) -> Result<BrokerHandle, StartError> {
-        let directories = start::open_directories(&config)?;
-        start::start(config, directories, listeners)
-    }
-
-    /// Like [`start`](Broker::start), with log directories that the caller has already opened, and
-    /// thereby locked.
-    ///
-    /// # Errors
-    /// Returns a [`StartError`] if startup fails. No part of the broker is left running.
-    pub fn start_in(
+    pub fn start(
         config: BrokerConfig,
         directories: Vec<LogDirectory>,
         listeners: Vec<BoundListener>,
+        data_path: DataPath,
     ) -> Result<BrokerHandle, StartError> {
-        start::start(config, directories, listeners)
+        start::start(config, directories, listeners, data_path)
     }
 }

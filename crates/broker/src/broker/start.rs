@@ -2,8 +2,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_log::dir::{DirectoryError, LogDirectory};
-use raftsman_log::fs::RealFs;
+use raftsman_log::dir::LogDirectory;
 use raftsman_metadata::{Generations, Listener, LogReport, MetadataDelta, MetadataImage};
 use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
@@ -17,6 +16,7 @@ use tower::util::BoxCloneSyncService;
 use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
+use crate::api::DataPath;
 use crate::api::registry::Registry;
 use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
@@ -43,33 +43,12 @@ const MAX_BACKGROUND_THREADS: usize = 4;
 /// in memory.
 const MAX_DISK_READERS: usize = 32;
 
-/// Opens and thereby locks the configured log directories. Skips unusable directories, and fails if none is usable.
-pub(super) fn open_directories(config: &BrokerConfig) -> Result<Vec<LogDirectory>, StartError> {
-    let mut opened = Vec::new();
-    let mut failed = None;
-    for path in &config.log_dirs {
-        match LogDirectory::open(Arc::new(RealFs::new()), path.clone()) {
-            Ok(directory) => opened.push(directory),
-            Err(error @ DirectoryError::InUse { .. }) => {
-                return Err(StartError::Directory { path: path.clone(), error });
-            }
-            Err(error) => {
-                tracing::error!(directory = %path.display(), "the log directory is offline until the broker restarts: {error}");
-                failed = Some(StartError::Directory { path: path.clone(), error });
-            }
-        }
-    }
-    match failed {
-        Some(error) if opened.is_empty() => Err(error),
-        _ => Ok(opened),
-    }
-}
-
 // tidy: long because it creates the parts of a broker in the order of their dependencies
 pub(super) fn start(
     mut config: BrokerConfig,
     directories: Vec<LogDirectory>,
     listeners: Vec<BoundListener>,
+    data_path: DataPath,
 ) -> Result<BrokerHandle, StartError> {
     settle_listeners(&mut config, &listeners)?;
     let timeouts = StreamTimeouts::of_session(Duration::from_millis(config.session_timeout_ms));
@@ -108,6 +87,7 @@ pub(super) fn start(
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         links: link_service(&config, &metadata, &replicas, &controller, peers),
+        data_path,
         deletion,
         share_states,
         share,

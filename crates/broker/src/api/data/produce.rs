@@ -217,6 +217,7 @@ async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
 }
 
 /// Runs the checks that need only the batch header.
+#[inline]
 fn admit(
     ctx: &Context,
     topic: &Topic,
@@ -296,6 +297,7 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
     }
 }
 
+#[inline]
 fn partition_response(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> PartitionProduceResponse {
     let index = append.at.partition;
     match append.outcome {

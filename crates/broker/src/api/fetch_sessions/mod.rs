@@ -109,6 +109,7 @@ impl FetchSessions {
     /// # Errors
     /// The session is unknown, or the request's epoch or use of topic ids does not match it. Clients then send a full
     /// fetch.
+    #[inline]
     pub(super) fn begin<'a>(
         &'a self,
         principal: &'a Principal,

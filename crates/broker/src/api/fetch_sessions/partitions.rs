@@ -44,6 +44,7 @@ pub(crate) struct Partitions {
 
 impl Partitions {
     /// Collects the partitions of a full fetch request, and queues all of them for reading.
+    #[inline]
     pub fn new(topics: Vec<FetchTopic>, version: i16) -> Partitions {
         let count = topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut partitions =
@@ -68,6 +69,7 @@ impl Partitions {
 
     /// Applies an incremental fetch request, and queues the added and changed partitions for reading. Returns the
     /// numbers of the removed partitions.
+    #[inline]
     pub fn update(
         &mut self,
         topics: Vec<FetchTopic>,
@@ -106,6 +108,7 @@ impl Partitions {
         removed
     }
 
+    #[inline]
     fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> PartitionNumber {
         let wanted = Some(SessionPartition { topic, partition, sent_offsets: None, is_due: false });
         let number = match self.free.pop() {
@@ -131,11 +134,13 @@ impl Partitions {
         self.wanted.len() - self.free.len()
     }
 
+    #[inline]
     pub fn get(&self, number: PartitionNumber) -> Option<&SessionPartition> {
         self.wanted.get(number as usize)?.as_ref()
     }
 
     /// Queues a partition for reading, unless it is already queued or was removed.
+    #[inline]
     pub fn make_due(&mut self, number: PartitionNumber) {
         if let Some(Some(wanted)) = self.wanted.get_mut(number as usize)
             && !std::mem::replace(&mut wanted.is_due, true)
@@ -149,6 +154,7 @@ impl Partitions {
     }
 
     /// Dequeues the next partition to read. The caller must requeue the partition if it does not read it to the end.
+    #[inline]
     pub fn next_due(&mut self) -> Option<PartitionNumber> {
         let number = self.due.pop_front()?;
         if let Some(wanted) = &mut self.wanted[number as usize] {
@@ -158,6 +164,7 @@ impl Partitions {
     }
 
     /// Puts partitions back at the front of the read queue, in the given order.
+    #[inline]
     pub fn put_back(&mut self, numbers: &[PartitionNumber]) {
         let others = self.due.len();
         numbers.iter().for_each(|number| self.make_due(*number));
@@ -174,6 +181,7 @@ impl Partitions {
     }
 
     /// Records the offsets sent for a partition. Returns whether an incremental response has to include the partition.
+    #[inline]
     pub fn record_sent(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
         let sent_offsets = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));

@@ -136,6 +136,7 @@ async fn await_stored(applied: &[AppliedAcknowledgements]) -> BTreeMap<TopicIdPa
     partitions.zip(outcomes).collect_map()
 }
 
+#[inline]
 fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions =
         request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
@@ -153,6 +154,7 @@ fn acks(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, E
 }
 
 /// Splits the requested partitions into those that the member may read, and errors for the rest.
+#[inline]
 fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, FetchResults) {
     let mut allowed = Vec::new();
     let mut rejected = FetchResults::new();
@@ -325,6 +327,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     }
 }
 
+#[inline]
 fn build_response(
     ctx: &Context,
     settings: &ShareGroupSettings,

@@ -6,6 +6,7 @@ use crate::api::Context;
 
 /// Returns the preferred read replica for a consumer in `rack`, if there is one. Returns `None` if the leader is in
 /// that rack, or if `replica.selector.class` does not enable rack-aware selection.
+#[inline]
 pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset, rack: &str) -> Option<BrokerId> {
     let config = &ctx.state.config;
     if rack.is_empty() || !config.reads_from_nearest || config.rack.as_deref() == Some(rack) {

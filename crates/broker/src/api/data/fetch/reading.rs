@@ -325,6 +325,7 @@ fn prepend(mut earlier: Fetched, more: &mut Fetched) {
 
 /// Whether the fetch offset has reached the end of the records visible at this isolation level. False if the client's
 /// log has diverged.
+#[inline]
 fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation) -> bool {
     fetched.diverging.is_none() && partition.fetch_offset >= fetched.end_for(isolation)
 }

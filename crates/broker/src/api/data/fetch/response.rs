@@ -15,6 +15,7 @@ const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
 /// Builds the response, and returns the fetch session to the cache for the client's next request.
+#[inline]
 pub(super) fn build_response(
     ctx: &Context,
     mut fetch: Fetch<'_>,
@@ -75,6 +76,7 @@ fn rejected(partition_index: i32, error: ErrorCode) -> PartitionData {
     }
 }
 
+#[inline]
 fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
     match topic {
         TopicKey::Id(id) => response.topic_id == id.0,
@@ -96,6 +98,7 @@ fn aborted_transaction(aborted: raftsman_log::AbortedTransaction) -> AbortedTran
     AbortedTransaction { producer_id: aborted.producer_id.0, first_offset: aborted.first_offset }
 }
 
+#[inline]
 fn partition_data(partition_index: i32, response: PartitionRead, hints: &mut LeaderHints<'_>) -> PartitionData {
     match response.result {
         Ok(fetched) => PartitionData {
